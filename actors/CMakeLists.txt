@@ -6,7 +6,7 @@ kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
         common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(messages USES common
-  ACTORS messages/caf_compat.cpp messages/messages.cpp)
+  ACTORS messages/caf_compat.cpp messages/call.cpp messages/fields.cpp messages/messages.cpp)
 kommander_folder(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp

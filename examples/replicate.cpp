@@ -241,12 +241,11 @@ int replicate(caf::actor_system& system, const options& opts) {
 
 /// Prints the leader of partition `opts.leader_of`. Asks the first reachable node.
 int print_leader(caf::actor_system& system, const options& opts) {
-  caf::scoped_actor self{system};
   node_info leader;
   for (const auto& member : opts.nodes)
     if (auto handle = connect(system, member.node.address, connect_timeout); handle.ok() && !leader.id)
-      self->request(*handle, caf::infinite, wait_for_leader{partition_id{opts.leader_of}})
-        .receive([&](const leader_result& found) { leader = found.leader; }, [](const caf::error&) {});
+      if (auto found = call(*handle, wait_for_leader{partition_id{opts.leader_of}}))
+        leader = found->leader;
   for (const auto& member : opts.nodes)
     if (member.node.id == leader.id)
       std::cout << member.name << std::endl;

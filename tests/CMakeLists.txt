@@ -15,7 +15,8 @@ target_link_libraries(kommander_test_main PRIVATE kommander_flags PUBLIC CAF::te
 # without, because ccache cannot share a file whose compilation names the checkout.
 # LINK decides how run.sh treats a suite:
 #   core    links the cores, not the actors: runs beside others, and under sanitizers in every CI run
-#   alone   links the actors or the process harness, or says ALONE: waits for real time, so it gets the whole machine
+#   alone   links the actors or the process harness, or says ALONE: waits for real time, so it gets the whole machine.
+#           A folder of suites in virtual time sets `kommander_virtual_time`; there, only ALONE counts
 #   shared  the rest: runs beside others
 function(kommander_suite name)
   cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;ALONE" "TIMEOUT" "SOURCES;LINK")
@@ -29,7 +30,7 @@ function(kommander_suite name)
     list(APPEND suite_LINK kommander_testing)
   endif()
   add_executable(test-${name} ${suite_SOURCES})
-  target_link_libraries(test-${name} PRIVATE kommander_flags kommander_test_main ${suite_LINK})
+  target_link_libraries(test-${name} PRIVATE kommander_flags kommander_test_main spdlog::spdlog ${suite_LINK})
   target_include_directories(test-${name} PRIVATE "${PROJECT_SOURCE_DIR}")
   if(suite_READS_CHECKOUT)
     target_compile_definitions(test-${name} PRIVATE KOMMANDER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
@@ -39,9 +40,9 @@ function(kommander_suite name)
   math(EXPR ctest_timeout "${suite_TIMEOUT} * 2")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
   set(kind shared)
-  if(suite_ALONE OR "kommander" IN_LIST suite_LINK OR "process_harness" IN_LIST suite_LINK)
+  if(suite_ALONE OR (NOT kommander_virtual_time AND suite_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
     set(kind alone)
-  elseif(suite_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
+  elseif(NOT "kommander" IN_LIST suite_LINK AND suite_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
     set(kind core)
   endif()
   set_property(GLOBAL APPEND PROPERTY kommander_suites "${name} ${kind} ${suite_TIMEOUT}")

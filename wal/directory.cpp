@@ -46,16 +46,23 @@ result<done> prepare_directory(const std::string& path) {
   return done{};
 }
 
-result<done> refuse_other_log(const std::string& path, std::string_view factory) {
+std::string_view adapter_in(const std::string& path) {
   // A file that each log has from its creation on.
   constexpr std::pair<const char*, std::string_view> logs[] = {
-    {"CURRENT", "rocksdb_wal"}, {"shard-0.sqlite", "sqlite_wal"}, {"segment-log", "segment_wal"}};
+    {"CURRENT", "rocksdb"}, {"shard-0.sqlite", "sqlite"}, {"segment-log", "segment"}};
   std::error_code ignored;
-  for (const auto& [file, other] : logs)
-    if (other != factory && std::filesystem::exists(path + "/" + file, ignored))
-      return unusable(path, "it holds a log of another kind; open it with " + std::string{other}
-                              + " or choose another directory");
-  return done{};
+  for (const auto& [file, adapter] : logs)
+    if (std::filesystem::exists(path + "/" + file, ignored))
+      return adapter;
+  return {};
+}
+
+result<done> refuse_other_log(const std::string& path, std::string_view adapter) {
+  auto present = adapter_in(path);
+  if (present.empty() || present == adapter)
+    return done{};
+  return unusable(path, "it holds a log of another kind; open it with " + std::string{present}
+                          + "_wal or choose another directory");
 }
 
 result<done> sync_directory(const std::string& path) {

@@ -18,9 +18,11 @@ namespace kommander {
 /// it.
 result<done> prepare_directory(const std::string& path);
 
+/// Returns the name of the adapter that has written the log in `path`, as for `wal_by_name`. Empty: there is no log.
+std::string_view adapter_in(const std::string& path);
+
 /// Returns an error if `path` has the log of another adapter. A new, empty log beside it would look like a loss.
-/// `factory`: name of the function that opens the log, for example "sqlite_wal".
-result<done> refuse_other_log(const std::string& path, std::string_view factory);
+result<done> refuse_other_log(const std::string& path, std::string_view adapter);
 
 /// Makes `path` and the names of its new files durable.
 result<done> sync_directory(const std::string& path);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/common/log_metadata.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
@@ -12,6 +13,13 @@ namespace {
 /// Returns the number of the attempt to which a ticket belongs: its lower half. The upper half is random.
 constexpr std::uint64_t attempt_of(std::uint64_t ticket) noexcept {
   return ticket & 0xffffffff;
+}
+
+/// True if both addresses have host names, and they differ. Numeric addresses may differ behind address translation.
+bool has_other_name(const std::string& one, const std::string& other) {
+  auto x = parse_endpoint(one);
+  auto y = parse_endpoint(other);
+  return x && y && x->host != y->host && !is_numeric_address(x->host) && !is_numeric_address(y->host);
 }
 
 } // namespace
@@ -65,6 +73,17 @@ void founding_core::learn(const cluster_record& known) {
   decision_ = is_named ? known : cluster_record{known.cluster, {}};
 }
 
+bool founding_core::has_same_list(node_id other, const founding_request& request) const {
+  if (request.first_members != options_.first_members)
+    return false;
+  auto count = std::min(request.addresses.size(), options_.addresses.size());
+  for (std::size_t i = 0; i < count; ++i)
+    if (auto member = options_.first_members[i]; !is_same_node(member, other) && !is_same_node(member, options_.self)
+                                                 && has_other_name(request.addresses[i], options_.addresses[i]))
+      return false;
+  return true;
+}
+
 founding_reply founding_core::answer(node_id from, const founding_request& request) {
   founding_reply reply{status::success, options_.self, {}, {}, 0};
   auto& ticket = tickets_[without_disk(from)];
@@ -76,7 +95,7 @@ founding_reply founding_core::answer(node_id from, const founding_request& reque
   reply.ticket = ticket;
   if (decision_) {
     reply.found = *decision_;
-  } else if (request.first_members != options_.first_members) {
+  } else if (!has_same_list(from, request)) {
     reply.code = status::invalid_argument;
     reply.reason =
       "it was started with other first members: "
@@ -92,7 +111,7 @@ std::vector<founding_core::question> founding_core::take_questions() {
   for (auto& [name, other] : peers_)
     if (other.ask_at <= now_) {
       other.ask_at = now_ + options_.ask_interval;
-      result.push_back({name, {options_.first_members, {}, attempt_number_}});
+      result.push_back({name, {options_.first_members, {}, attempt_number_, options_.addresses}});
     }
   return result;
 }
@@ -126,7 +145,7 @@ void founding_core::found_if_complete() {
     if (auto found = peers_.find(name); found != peers_.end()) {
       auto ticket = std::exchange(found->second.answer, std::nullopt)->ticket;
       found->second.ask_at = now_ + options_.ask_interval;
-      orders_.push_back({name, {options_.first_members, record, ticket}});
+      orders_.push_back({name, {options_.first_members, record, ticket, options_.addresses}});
     }
   attempt_number_ = attempt_of(draw());
 }

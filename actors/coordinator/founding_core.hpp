@@ -5,6 +5,8 @@
 /// the lowest number.
 ///  1. Each first member repeatedly asks all others for their cluster, until it belongs to one itself. The question has
 ///     the number of the sender's attempt, and the answer has a ticket for this attempt.
+///     The lists must have the same members with the same host names, but each node may name itself in its own way. So
+///     servers with a copy of the settings, but other addresses, get into no cluster that is just beginning.
 ///  2. When all have answered that they belong to no cluster and have the same list, the founder sends them a
 ///     `cluster_record`. Then the next attempt begins. A member takes a record only with the ticket of its last answer
 ///     to the founder, so a delayed record of an earlier attempt has no effect.
@@ -30,9 +32,10 @@
 namespace kommander {
 
 struct founding_options {
-  node_id self;                       ///< With the disk.
-  std::vector<node_id> first_members; ///< All first members without their disks, ascending.
-  std::uint64_t random = 1;           ///< Random number, which determines the ids of clusters and the tickets.
+  node_id self;                            ///< With the disk.
+  std::vector<node_id> first_members;      ///< All first members without their disks, ascending.
+  std::vector<std::string> addresses = {}; ///< Their addresses in the settings, in this order. Empty: not compared.
+  std::uint64_t random = 1;                ///< Random number, which determines the ids of clusters and the tickets.
   duration quiet_time = std::chrono::milliseconds{500};
   duration ask_interval = std::chrono::milliseconds{250};    ///< Time between two questions to the same node.
   duration answer_time_max = std::chrono::milliseconds{750}; ///< Time after a question for which its answer is valid.
@@ -89,6 +92,7 @@ private:
     time_point asked_at{};                ///< Time of the question for this answer.
   };
 
+  [[nodiscard]] bool has_same_list(node_id other, const founding_request& request) const;
   std::uint64_t draw();
   void learn(const cluster_record& known);
   void found_if_complete();

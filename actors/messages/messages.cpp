@@ -160,6 +160,10 @@ caf::error error_of(const failure& why) {
 failure failure_of(const caf::error& why) {
   if (why == caf::sec::request_timeout)
     return {status::proposal_timeout, "the node has not answered in time; the outcome is unknown"};
+  if (why == caf::sec::unexpected_message)
+    return {status::unauthorized,
+            "the node does not accept this request from this client: the setting client_rights of the "
+            "node must be administration"};
   if (why.category() != error_category)
     return {status::replication_failed, "the node does not run, or has ended"};
   const auto& reason = why.context();

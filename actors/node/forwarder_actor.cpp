@@ -361,12 +361,16 @@ private:
 
   void expire(std::uint64_t number) {
     auto& open = open_.at(number);
-    if (!open.is_sent && !open.is_unknown)
+    auto missing = parts_.links->silent_text();
+    if (!open.is_sent && !open.is_unknown) {
+      if (!open.last.answer)
+        open.last.reason += missing;
       return finish(number, std::move(open.last));
+    }
     auto outcome = std::holds_alternative<query>(open.what) ? "repeat the query" : "the outcome is unknown";
     refuse(number, status::proposal_timeout,
            "partition " + to_string(partition_in(open.what)) + " has not answered within "
-             + std::to_string(open.patience.count()) + " ms; " + outcome);
+             + std::to_string(open.patience.count()) + " ms" + missing + "; " + outcome);
   }
 
   void wake() {

@@ -20,7 +20,8 @@ bool may_be_equal(const endpoint& x, const endpoint& y) {
   return x.host == y.host || !is_certain(x.host) || !is_certain(y.host);
 }
 
-/// Beginning of the objection to a process on an old copy of a disk. The refused node recognises it.
+/// Beginning of the objection to a process on an old copy of a disk. The refused node recognises it, so it must be the same
+/// in all releases.
 constexpr std::string_view old_copy = "it runs on an old copy of its disk";
 
 /// True if a disk with the known start cannot be the one that the peer has.

@@ -80,6 +80,42 @@ result<std::uint64_t> read_hex(wal& log, const char* key) {
   return number;
 }
 
+/// True if the node has neither voted nor received an entry, and has at most founded a cluster of its own.
+static result<bool> is_unused(wal& log, const std::string& own_id) {
+  auto members = log.get_metadata(first_members_key);
+  if (!members)
+    return members.error();
+  auto cluster = log.get_metadata(cluster_key);
+  if (!cluster)
+    return cluster.error();
+  auto was_joining = *members == joined_later && cluster->empty();
+  if (!members->empty() && *members != own_id && !was_joining)
+    return false;
+  auto system = log.recover(partition_id{});
+  if (!system)
+    return system.error();
+  return !system->state.current_term && !system->last && !system->vote_lost && system->damage.empty();
+}
+
+result<done> forget_refused_start(wal& log, node_id number, const std::string& cluster_name) {
+  auto id = log.get_metadata(node_id_key);
+  auto name = log.get_metadata(cluster_name_key);
+  if (!id || !name)
+    return id ? name.error() : id.error();
+  auto owner = parse_node_list(*id);
+  auto has_other_owner = owner && owner->size() == 1 && !is_same_node(owner->front(), number);
+  if (!has_other_owner && (name->empty() || *name == cluster_name))
+    return done{};
+  auto unused = is_unused(log, *id);
+  if (!unused)
+    return unused.error();
+  for (const auto* key : {first_members_key, cluster_key, cluster_name_key, node_id_key})
+    if (*unused)
+      if (auto written = log.set_metadata(key, {}); !written)
+        return written;
+  return done{};
+}
+
 result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t> disk_number,
                           const node_directory& nodes) {
   auto stored = log.get_metadata(node_id_key);

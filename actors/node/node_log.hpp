@@ -37,6 +37,13 @@ result<std::uint8_t> read_format(wal& log);
 /// Opens a log, and checks its format.
 result<std::unique_ptr<wal>> open_log(const wal_factory& factory);
 
+/// Metadata key for the setting `cluster_id`.
+inline constexpr const char* cluster_name_key = "cluster_id";
+
+/// Makes a log new again that has another node or cluster name, but was never used: no other node knows it. So a start that was
+/// refused, for example because of its port, leaves no name behind.
+result<done> forget_refused_start(wal& log, node_id number, const std::string& cluster_name);
+
 /// Returns the id of node `number` with this log. A new log gets a random disk number, or `disk_number` if it is set.
 /// An error names the node that owns the log, by its name in `nodes` or else by its number.
 result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t> disk_number,

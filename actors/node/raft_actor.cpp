@@ -208,8 +208,12 @@ void node_impl::start_services() {
 void node_impl::start_founding() {
   founding_parts parts;
   parts.options.self = parts_.self.id;
-  parts.options.first_members = parts_.founding;
-  parts.options.first_member_names = parts_.links->short_names(parts_.founding);
+  for (const auto& member : parts_.founding) {
+    parts.options.first_members.push_back(member.id);
+    parts.options.addresses.push_back(to_string(member.address));
+    auto& names = parts.options.first_member_names;
+    names += (names.empty() ? "" : ", ") + parts_.links->short_name(member.id) + " at " + to_string(member.address);
+  }
   parts.options.random = parts_.identity->card().start_values.front();
   parts.caller = caller_;
   parts.links = parts_.links;
@@ -510,6 +514,7 @@ void node_impl::on_tick() {
   if (phase_ == node_phase::running) {
     publish_routes(); // includes partitions that have started while others are still being read
     end_old_links();
+    cut_off_if_replaced();
     relieve_leaders();
     renew_start();
     refuse_late_joins();

@@ -46,7 +46,7 @@ struct node_parts {
   raft_config config;
   node_info self;                       ///< This node with its actual port.
   std::vector<node_info> first_members; ///< First members of the cluster; empty if this node is not one of them.
-  std::vector<node_id> founding;        ///< All first members of a cluster that does not exist yet; otherwise empty.
+  std::vector<node_info> founding;      ///< All first members of a cluster that does not exist yet; otherwise empty.
   std::shared_ptr<node_identity> identity;
   std::uint8_t format = 1;                    ///< Newest format in the log.
   std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.

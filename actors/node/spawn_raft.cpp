@@ -58,7 +58,7 @@ result<done> check_addresses(const std::vector<node_info>& nodes, const std::map
   std::map<endpoint, node_id> seen;
   for (const auto& node : nodes)
     if (auto [at, is_new] = seen.emplace(node.address, node.id); !is_new && node.address.port != 0)
-      return invalid_argument("bootstrap names " + name_of(at->second) + " and " + name_of(node.id)
+      return invalid_argument("the list of members has " + name_of(at->second) + " and " + name_of(node.id)
                               + " at the same address, " + to_string(node.address) + ": use one address per node");
   return done{};
 }
@@ -73,16 +73,16 @@ result<std::vector<node_info>> nodes_of(const node_info& self, const static_disc
   std::ranges::sort(nodes, {}, &node_info::id);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     if (!nodes[i].id)
-      return invalid_argument("bootstrap names a member at " + to_string(nodes[i].address) + " without an id");
+      return invalid_argument("the list of members has a member at " + to_string(nodes[i].address) + " without an id");
     if (i > 0 && nodes[i].id == nodes[i - 1].id)
-      return invalid_argument("bootstrap names node " + to_string(nodes[i].id) + " twice, at "
+      return invalid_argument("the list of members has node " + to_string(nodes[i].id) + " twice, at "
                               + to_string(nodes[i - 1].address) + " and at " + to_string(nodes[i].address));
   }
   // A node that joins may have the address of a lost member that is still in the list.
   if (auto good = check_addresses(bootstrap.join ? bootstrap.members : nodes, bootstrap.names); !good)
     return good.error();
   if (bootstrap.join && nodes.size() == 1 && !finds_more)
-    return invalid_argument("bootstrap.join is set, but bootstrap names no other member: name one, or set a discovery");
+    return invalid_argument("join is set, but the list of members has no other member: name one, or set a discovery");
   return nodes;
 }
 
@@ -113,8 +113,8 @@ result<node_info> own_info(const raft_config& config, const static_discovery& bo
   if (self.address.port == 0)
     self.address.port = named->address.port;
   if (named->address.port != self.address.port)
-    return invalid_argument("port is " + std::to_string(config.port) + ", but bootstrap names this node ("
-                            + to_string(self.id) + ") at " + to_string(named->address)
+    return invalid_argument("port is " + std::to_string(config.port) + ", but the list of members has this node ("
+                            + config.effective_node_name() + ") at " + to_string(named->address)
                             + ", where other nodes would not find it: use the same port");
   return self;
 }
@@ -124,12 +124,11 @@ result<node_info> own_info(const raft_config& config, const static_discovery& bo
 /// The first use binds a log to the name of its cluster. Votes and entries of another group would break the node's
 /// promises.
 result<done> check_cluster_name(wal& log, const raft_config& config) {
-  constexpr const char* key = "cluster_id";
-  auto stored = log.get_metadata(key);
+  auto stored = log.get_metadata(cluster_name_key);
   if (!stored)
     return stored.error();
   if (stored->empty())
-    return log.set_metadata(key, config.cluster_id);
+    return log.set_metadata(cluster_name_key, config.cluster_id);
   if (*stored != config.cluster_id)
     return invalid_argument("the log belongs to cluster_id " + *stored + ", but this node ("
                             + config.effective_node_name() + ") is configured with " + config.cluster_id
@@ -153,7 +152,7 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
     if (!ids)
       return ids.error();
     if (bootstrap.join && !ids->empty())
-      return invalid_argument("bootstrap.join is set, but the log already belongs to a first member of cluster "
+      return invalid_argument("join is set, but the log already belongs to a first member of cluster "
                               + cluster_text(node.identity->card().cluster)
                               + ": start the node without it, or with an empty log to join another cluster");
     node.first_members = with_addresses(*ids, nodes);
@@ -164,8 +163,7 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
   if (bootstrap.join || has_joined)
     return log.set_metadata(first_members_key, std::string{joined_later});
   if (nodes.size() > 1 && !node.config.disk_number) {
-    for (const auto& member : nodes)
-      node.founding.push_back(member.id);
+    node.founding = nodes;
     node.identity->set_first_members(nodes);
     node.identity->set_cluster(0); // a crash may have left the id of a cluster without its members
     return done{};
@@ -265,6 +263,7 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
     + message_slack_bytes;
   context.message_bytes_max = std::max(context.message_bytes_max, largest);
   context.link_window_bytes = node.config.link_window_bytes;
+  context.renewal_time_max = std::max(context.renewal_time_max, 5 * node.config.start_record_interval / 2);
   auto address = node.net->start(system, std::move(context));
   if (!address)
     return address.error();
@@ -283,6 +282,8 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   if (!log)
     return log.error();
   node.log = std::move(*log);
+  if (auto forgotten = forget_refused_start(*node.log, node.self.id, node.config.cluster_id); !forgotten)
+    return forgotten;
   if (auto owned = check_cluster_name(*node.log, node.config); !owned)
     return owned;
   auto self = bind_node(*node.log, node.self.id, node.config.disk_number, *node.links);
@@ -430,7 +431,7 @@ result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, mac
   if (!config.initial_members.empty() && !config.join.empty())
     return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
-  parts.wal = rocksdb_wal(config.data_dir);
+  parts.wal = wal_by_name("auto", config.data_dir);
   parts.transport = middleman_transport();
   parts.bootstrap.join = !config.join.empty();
   auto read = parts.bootstrap.join ? read_members("join", config.join, parts.bootstrap)

@@ -47,6 +47,7 @@ void fields(Codec& codec, node_status& node) {
         node.wal_queue_entries, node.wal_queue_bytes, node.clock, node.maintenance);
   codec.list(node.members);
   codec.list(node.partitions);
+  codec.list(node.disconnected);
 }
 
 bytes encode(const node_status& what) {

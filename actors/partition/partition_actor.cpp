@@ -302,7 +302,18 @@ read_result partition_impl::read_result_of(const core_reply& reply, const read_p
   return {reply.code, reply.index, leader_info(),
           waits_for_machine ? "the state machine of partition " + to_string(partition_)
                                 + " has not applied the entries before this read in time; repeat the read"
-                            : explain_read(reply.code, partition_)};
+                            : explain_read(reply.code, partition_) + missing_for(reply.code)};
+}
+
+/// Returns the members that do not answer, if they may be the cause.
+std::string partition_impl::missing_for(status code) const {
+  auto may_be_cause =
+    code == status::proposal_timeout || code == status::replication_failed || code == status::node_is_not_leader;
+  return may_be_cause && parts_.links ? parts_.links->silent_text() : std::string{};
+}
+
+std::string partition_impl::explain_now(status code) const {
+  return explain(code, partition_) + missing_for(code);
 }
 
 /// A committed entry can still be refused when it is applied. Its outcome then replaces the core's reply.
@@ -318,7 +329,7 @@ propose_result partition_impl::result_of(const core_reply& reply) {
   if (auto refusal = refusals_.extract(reply.index); !refusal.empty() && reply.code == status::success && !outcome)
     return {reply.code, reply.ticket, reply.index, leader_info(), std::move(refusal.mapped())};
   if (!outcome)
-    return {reply.code, reply.ticket, reply.index, leader_info(), explain(reply.code, partition_)};
+    return {reply.code, reply.ticket, reply.index, leader_info(), explain_now(reply.code)};
   return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason)};
 }
 

@@ -147,6 +147,19 @@ public:
     return result;
   }
 
+  /// Sets the members that do not answer, as the failure detector sees them.
+  void set_silent(std::vector<node_id> ids) {
+    silent_.store(std::make_shared<const std::vector<node_id>>(std::move(ids)));
+  }
+
+  /// Returns the members that do not answer, for the end of an error: "; n2, n3 do not answer". Empty: all answer.
+  [[nodiscard]] std::string silent_text() const {
+    auto silent = silent_.load();
+    return silent == nullptr || silent->empty()
+             ? std::string{}
+             : "; " + short_names(*silent) + (silent->size() == 1 ? " does" : " do") + " not answer";
+  }
+
   /// Returns the name of a node with its address: "n3 at 10.0.0.3:4000".
   [[nodiscard]] std::string name_of(node_id id) const {
     return short_name(id) + " at " + to_string(describe(id).address);
@@ -158,6 +171,7 @@ private:
   std::atomic<std::shared_ptr<const link_table>> table_;
   std::atomic<std::shared_ptr<const caf::weak_actor_ptr>> introduction_receiver_;
   std::atomic<std::shared_ptr<const partition_map>> map_;
+  std::atomic<std::shared_ptr<const std::vector<node_id>>> silent_;
 };
 
 } // namespace kommander

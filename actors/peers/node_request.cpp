@@ -78,6 +78,7 @@ void fields(Codec& codec, founding_request& request) {
   node_ids(codec, request.first_members, members_max);
   codec(request.found);
   codec.fixed(request.ticket);
+  codec.list(request.addresses, members_max);
 }
 
 template <class Codec>

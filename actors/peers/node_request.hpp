@@ -176,6 +176,7 @@ struct founding_request {
   std::vector<node_id> first_members; ///< First members in the sender's settings, ascending, without their disks.
   cluster_record found;               ///< Order: record of the new cluster. Cluster 0: only a question.
   std::uint64_t ticket = 0; ///< Question: number of the sender's attempt. Order: ticket of the receiver's last answer.
+  std::vector<std::string> addresses = {}; ///< Addresses of `first_members` in the sender's settings, in this order.
 
   friend bool operator==(const founding_request&, const founding_request&) = default;
 };

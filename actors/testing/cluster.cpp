@@ -339,8 +339,11 @@ void cluster::replace_disk(std::size_t number, wal_factory log) {
 
 // -- requests -----------------------------------------------------------------------------------------------------
 
-void cluster::do_later(std::function<void(caf::event_based_actor*)> what) {
-  caf::anon_send(client_, client_task{std::move(what)});
+void cluster::send_later(caf::strong_actor_ptr receiver, caf::message request,
+                         kommander::detail::answer_handler answered) {
+  caf::anon_send(client_, client_task{[=](caf::event_based_actor* self) {
+                   kommander::detail::send_request(*self, receiver, request, answered);
+                 }});
 }
 
 pending_ptr<propose_result> cluster::propose_later(std::size_t number, partition_id partition, std::string type,
@@ -353,16 +356,19 @@ pending_ptr<propose_result> cluster::propose_later(std::size_t number, partition
   message.partition = partition;
   message.type = std::move(type);
   message.payloads.push_back(bytes::copy(payload));
-  do_later([=, this](caf::event_based_actor* self) {
-    auto taken = [=, this](propose_result& result) {
-      if (result.code == status::success)
-        acknowledged_.push_back({partition, result.index, payload});
-      if (answered)
-        answered(result);
-      answer->value = std::move(result);
-    };
-    self->request(to, caf::infinite, message).then(taken, [=](caf::error& why) { answer->error = std::move(why); });
-  });
+  send_later(caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(std::move(message)),
+             [=, this](cafx::message_content* received, const caf::error& why) {
+               if (received == nullptr) {
+                 answer->error = why;
+                 return;
+               }
+               auto result = cafx::take<propose_result>(*received).value();
+               if (result.code == status::success)
+                 acknowledged_.push_back({partition, result.index, payload});
+               if (answered)
+                 answered(result);
+               answer->value = std::move(result);
+             });
   return answer;
 }
 

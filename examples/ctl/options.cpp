@@ -156,8 +156,8 @@ private:
   }
 
   static void add_adapter(CLI::App& command, const char* name, std::string& adapter) {
-    command.add_option(name, adapter, "rocksdb, sqlite or segment (default: " + adapter + ")")
-      ->check(CLI::IsMember({"rocksdb", "sqlite", "segment"}))
+    command.add_option(name, adapter, "auto, segment, rocksdb or sqlite (default: " + adapter + ")")
+      ->check(CLI::IsMember({"auto", "segment", "rocksdb", "sqlite"}))
       ->option_text("NAME");
   }
 

@@ -42,7 +42,7 @@ struct options {
 
   std::string target_path;                ///< Folder of a copy.
   std::string target_adapter = "segment"; ///< As `wal_adapter`.
-  std::string wal_adapter = "rocksdb";    ///< "rocksdb", "sqlite" or "segment".
+  std::string wal_adapter = "auto";       ///< A name for `wal_by_name`.
   std::string wal_path;
   kommander::node_id survivor;                ///< Node that owns the log.
   std::vector<kommander::named_node> members; ///< Voters of a cluster without a majority.

@@ -16,13 +16,6 @@ exit_status exit_status_of(status code) noexcept {
   }
 }
 
-failure missing_answer(const caf::error& why) {
-  if (why == caf::sec::unexpected_message)
-    return {status::unauthorized,
-            "the node does not accept this request from clients: its --client-rights must be administration"};
-  return {status::replication_failed, "the node has ended, or lost the request"};
-}
-
 session::config::config() {
   load<caf::io::middleman>();
   setup(*this);

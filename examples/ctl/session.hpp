@@ -98,37 +98,12 @@ private:
   kommander::membership members_;
 };
 
-/// Returns the error for an answer that a client did not get.
-kommander::failure missing_answer(const caf::error& why);
-
 // -- implementation ---------------------------------------------------------------------------------------------------
 
 template <class Request>
 kommander::result<kommander::answer_of<Request>> session::ask(const kommander::raft_actor& node, Request request,
                                                               std::chrono::milliseconds timeout) {
-  using kommander::failure;
-  using answer = kommander::result<kommander::answer_of<Request>>;
-  // An actor, because only a monitor notices a lost connection: CAF does not end requests that were in flight.
-  auto promise = std::make_shared<std::promise<answer>>();
-  auto future = promise->get_future();
-  auto asker = system_.spawn([=](caf::event_based_actor* self) {
-    auto finish = [=](answer x) {
-      promise->set_value(std::move(x));
-      self->quit();
-    };
-    self->set_down_handler([=](const caf::down_msg&) {
-      finish(failure{kommander::status::replication_failed, "the connection to the node was lost"});
-    });
-    self->monitor(node);
-    self->request(node, caf::infinite, request)
-      .then([=](kommander::answer_of<Request>& x) { finish(std::move(x)); },
-            [=](const caf::error& why) { finish(missing_answer(why)); });
-  });
-  if (future.wait_for(timeout) == std::future_status::ready)
-    return future.get();
-  caf::anon_send_exit(asker, caf::exit_reason::user_shutdown);
-  return failure{kommander::status::proposal_timeout,
-                 "the node did not answer within " + std::to_string(timeout.count()) + " ms"};
+  return kommander::call_unchecked(node, std::move(request), timeout);
 }
 
 template <class Request>

@@ -166,6 +166,22 @@ void add_members(const survey& seen, const std::set<node_id>& named, std::vector
   }
 }
 
+/// A pair of nodes may lose its connection although both answer here.
+void add_links(const survey& seen, std::vector<warning>& out) {
+  std::set<std::pair<node_id, node_id>> pairs;
+  for (const auto& node : seen.nodes)
+    for (auto peer : node.status.disconnected)
+      if (const auto* other = seen.find(peer); other != nullptr && other->state == health::up)
+        pairs.emplace(std::min(node.member.id, peer), std::max(node.member.id, peer));
+  for (auto [one, other] : pairs)
+    out.push_back(
+      {true,
+       "There is no connection between " + seen.name_of(one) + " and " + seen.name_of(other) + ", although both run.",
+       "Check the network and the firewalls between " + to_string(seen.find(one)->member.address) + " and "
+         + to_string(seen.find(other)->member.address) + ". The logs of both nodes may name the cause.",
+       {}});
+}
+
 /// Trouble of replicas that a flag shows. One warning names all partitions of a node.
 struct replica_trouble {
   std::function<bool(const partition_status&)> has;
@@ -238,6 +254,7 @@ std::vector<warning> warnings_of(const survey& seen) {
   add_failures(seen, result);
   add_replicas(seen, result);
   add_members(seen, named, result);
+  add_links(seen, result);
   add_upgrade(seen, result);
   add_lag(seen, result);
   std::ranges::stable_partition(result, &warning::is_severe);

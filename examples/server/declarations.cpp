@@ -152,8 +152,10 @@ void declare(CLI::App& app, command_line& line, options& out) {
                     out.raft);
   }
   app.option_defaults()->group(groups::storage);
-  app.add_option("--wal-adapter", out.wal_adapter, "Storage of the log")
-    ->check(CLI::IsMember({"rocksdb", "sqlite", "segment", "memory"}))
+  app
+    .add_option("--wal-adapter", out.wal_adapter,
+                "Storage of the log. auto: segment files, or what the folder has already")
+    ->check(CLI::IsMember({"auto", "segment", "rocksdb", "sqlite", "memory"}))
     ->capture_default_str();
   app.add_option("--wal-path", out.wal_path, "Folder of the log on disk");
   app.option_defaults()->group(groups::output);

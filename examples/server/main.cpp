@@ -85,13 +85,11 @@ bool prepare_folders(const server::options& options) {
 }
 
 /// Leaves the cluster. Prints an error and returns false if the node remains a member.
-bool leave(caf::scoped_actor& self, const raft_actor& node) {
-  membership_result result;
-  self->request(node, caf::infinite, leave_cluster())
-    .receive([&](const membership_result& answer) { result = answer; }, [](const caf::error&) {});
-  if (result.code != status::success)
-    std::cerr << "the node has not left the cluster: " << result.reason << std::endl;
-  return result.code == status::success;
+bool leave(const raft_actor& node) {
+  auto left = call(node, leave_cluster());
+  if (!left)
+    std::cerr << "the node has not left the cluster: " << left.error().message << std::endl;
+  return left.ok();
 }
 
 /// Handles SIGHUP. If a file cannot be read, the previous one stays in use.
@@ -130,13 +128,13 @@ int serve(caf::actor_system& system, const server::options& options, const serve
     else if (signal == SIGUSR1)
       report_digests(self, ledger, options.digest_file);
     else
-      is_over = signal != SIGUSR2 || leave(self, *node);
+      is_over = signal != SIGUSR2 || leave(*node);
   }
   server::report_stop();
   // The alarm ends the process if the stop blocks. The log is valid at any time.
   alarm(stop_seconds_max);
-  self->request(*node, caf::infinite, stop{})
-    .receive([](const operation_result&) {}, [](const caf::error& error) { std::cerr << to_string(error) << '\n'; });
+  if (auto stopped = call(*node, stop{}); !stopped)
+    std::cerr << stopped.error().message << '\n';
   report_digests(self, ledger, options.digest_file);
   self->send_exit(ledger, caf::exit_reason::user_shutdown); // the ledger may wait for a disk
   std::cout << options.raft.effective_node_name() << " has stopped" << std::endl;

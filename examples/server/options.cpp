@@ -134,7 +134,7 @@ void check(const options& out) {
   if (auto valid = out.raft.validate(); !valid)
     refuse(valid.error().message);
   if (out.wal_adapter != "memory" && out.wal_path.empty())
-    refuse("--wal-path is missing; with --wal-adapter " + out.wal_adapter + " it must name a folder for the log");
+    refuse("--wal-path is missing: name a folder for the log");
 }
 
 } // namespace

@@ -21,7 +21,7 @@ struct options {
   finding discovery = finding::none;
   kommander::multicast_options multicast;
   kommander::dns_options dns;
-  std::string wal_adapter = "rocksdb"; ///< "rocksdb", "sqlite", "segment" or "memory".
+  std::string wal_adapter = "auto"; ///< "memory", or a name for `wal_by_name`.
   std::string wal_path;
   std::string log_file;    ///< File for log lines. Empty: standard output.
   std::string apply_log;   ///< Folder for one file per partition with the applied entries. Empty: none.

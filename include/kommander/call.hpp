@@ -7,10 +7,10 @@
 #pragma once
 
 #include <chrono>
-#include <future>
-#include <memory>
+#include <functional>
 #include <string>
 #include <type_traits>
+#include <typeinfo>
 #include <utility>
 
 #include "kommander/messages.hpp"
@@ -92,8 +92,41 @@ public:
   call_result(result<Answer> from) : result<Answer>{std::move(from)} {} // NOLINT: implicit on purpose
 };
 
-/// True while the thread handles an event for `listen`. A blocked thread of CAF could stop all actors.
-inline thread_local bool handles_event = false;
+// The functions below send and receive messages without their types. So each request costs little time to compile.
+namespace detail {
+
+/// Takes the answer to a request, or null and the error.
+using answer_handler = std::function<void(cafx::message_content* answer, const caf::error& why)>;
+
+/// Sends a request from an actor. A null receiver counts as an actor that has ended. `limit` 0: no timeout.
+void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
+                  answer_handler answered, std::chrono::milliseconds limit = {});
+
+/// Sends a request and blocks until `answered` has taken its answer, on another thread. Returns the reason if there is no
+/// answer.
+failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,
+                      std::function<void(cafx::message_content&)> answered);
+
+/// Spawns a listener that gives all events of the type `wanted` to the handler.
+event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
+                              std::function<void(const void*)> handler);
+
+} // namespace detail
+
+/// As `call`, but returns each answer, also one with an error status.
+template <class Handle, class Request, class Answer = answer_of<Request>>
+result<Answer> call_unchecked(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
+  static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
+  result<Answer> received{failure{status::errored, "the receiver has sent an answer of another type"}};
+  auto why = detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(receiver),
+                                   caf::make_message(std::move(request)), limit, [&](cafx::message_content& content) {
+                                     if (auto answer = cafx::take<Answer>(content))
+                                       received = *std::move(answer);
+                                   });
+  if (why.code != status::success)
+    return why;
+  return received;
+}
 
 /// Sends a request and blocks until its answer. Only for ordinary threads: an actor and a handler of events use `ask`, or
 /// another thread. Each request ends in bounded time. If the receiver has ended, or the connection to it is lost, the
@@ -101,34 +134,8 @@ inline thread_local bool handles_event = false;
 /// (`proposal_timeout`). 0: no limit of its own.
 template <class Handle, class Request>
 call_result<answer_of<Request>> call(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
-  using answer = answer_of<Request>;
-  if (handles_event)
-    return result<answer>{failure{status::invalid_argument,
-                                  "`call` would block a thread of CAF in a handler of events: "
-                                  "use `ask` in an actor, or call from another thread"}};
-  auto lost = failure_of(caf::make_error(caf::sec::request_receiver_down));
-  auto target = caf::actor_cast<caf::strong_actor_ptr>(receiver);
-  if (!target)
-    return result<answer>{lost};
-  auto ended = std::make_shared<std::promise<result<answer>>>();
-  auto waiting = ended->get_future();
-  target->home_system->spawn([=, to = std::move(ended)](caf::event_based_actor* self) mutable {
-    cafx::use_library_handlers(self);
-    auto end = [self, to](result<answer> outcome) {
-      to->set_value(std::move(outcome));
-      self->quit();
-    };
-    self->monitor(receiver);
-    self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF does not answer lost requests
-    self->request(receiver, limit.count() > 0 ? caf::duration{limit} : caf::duration{caf::infinite}, std::move(request))
-      .then([end](answer& received) { end(checked(std::move(received))); },
-            [end](const caf::error& why) { end(failure_of(why)); });
-  });
-  try {
-    return waiting.get();
-  } catch (const std::future_error&) { // the actor system ends
-    return result<answer>{lost};
-  }
+  auto answer = call_unchecked(receiver, std::move(request), limit);
+  return answer ? checked(*std::move(answer)) : std::move(answer);
 }
 
 /// Sends a request from an actor. `success` receives the answer of a successful request, and `failed` each
@@ -136,41 +143,28 @@ call_result<answer_of<Request>> call(const Handle& receiver, Request request, st
 /// handle, or use the client of kommander/client.hpp.
 template <class Self, class Handle, class Request, class Success, class Failed>
 void ask(Self* self, const Handle& receiver, Request request, Success success, Failed failed) {
-  self->request(receiver, caf::infinite, std::move(request))
-    .then(
-      [=](answer_of<Request>& received) mutable {
-        if (auto answer = checked(std::move(received)))
-          success(*answer);
-        else
-          failed(error_of(answer.error()));
-      },
-      failed);
+  static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
+  detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(receiver), caf::make_message(std::move(request)),
+                       [=](cafx::message_content* received, const caf::error& why) mutable {
+                         if (received == nullptr)
+                           return failed(why);
+                         auto content = cafx::take<answer_of<Request>>(*received);
+                         if (!content)
+                           return failed(caf::make_error(caf::sec::unexpected_response));
+                         if (auto answer = checked(*std::move(content)))
+                           success(*answer);
+                         else
+                           failed(error_of(answer.error()));
+                       });
 }
 
 /// Returns a listener that calls `handler` with each event of type `Event`, one after the other, on a thread of CAF. The
-/// handler must not block, so it cannot use `call`. The listener ends with the last node that it is subscribed to. Put it into `raft_parts::listeners` to miss no event.
+/// handler must not block, so it cannot use `call`. The listener ends with the last node that it is subscribed to. Put it
+/// into `raft_parts::listeners` to miss no event.
 template <class Event, class Handler>
 event_listener listen(caf::actor_system& system, Handler handler) {
-  auto on = [handler]<class Other>(const Other& event) mutable {
-    if constexpr (std::is_same_v<Other, Event>) {
-      handles_event = true;
-      handler(event);
-      handles_event = false;
-    }
-  };
-  return system.spawn([on](event_listener::pointer self) -> event_listener::behavior_type {
-    cafx::use_library_handlers(self);
-    return {
-      [on](const restore_started& event) mutable { on(event); },
-      [on](const restore_finished& event) mutable { on(event); },
-      [on](const replication_error& event) mutable { on(event); },
-      [on](const leader_changed& event) mutable { on(event); },
-      [on](const partition_failed& event) mutable { on(event); },
-      [on](const disk_stalled& event) mutable { on(event); },
-      [on](const partition_map_changed& event) mutable { on(event); },
-      [on](const join_progress& event) mutable { on(event); },
-    };
-  });
+  return detail::spawn_listener(system, typeid(Event),
+                                [=](const void* event) mutable { handler(*static_cast<const Event*>(event)); });
 }
 
 /// Calls `handler` with each event of type `Event` of a node in this process, from now on. Returns the listener for

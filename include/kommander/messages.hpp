@@ -383,6 +383,7 @@ struct node_status {
   std::uint64_t wal_queue_bytes = 0;        ///< The same in bytes.
   hlc_timestamp clock;                      ///< Clock of this node, from which it takes the tickets.
   bool maintenance = false;                 ///< True if this node knows that it is in maintenance.
+  std::vector<node_id> disconnected;        ///< Members to which this node has no connection.
 };
 
 // -- events -------------------------------------------------------------------------------------------------------

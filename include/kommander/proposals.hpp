@@ -164,6 +164,7 @@ struct pending_ticket {
 struct pending_tickets {
   status code = status::errored;
   std::vector<pending_ticket> tickets; ///< In ascending order.
+  std::string reason = {};             ///< Explanation for the user; empty on success.
 };
 
 } // namespace kommander

@@ -170,7 +170,7 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
 result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& config, raft_parts parts,
                               state_machine_factory machines);
 
-/// The same with the usual parts: a RocksDB log in `data_dir`, the transport over TCP, and the members in the settings
+/// The same with the usual parts: a log in `data_dir`, the transport over TCP, and the members in the settings
 /// `initial_members` or `join`. The node's own entry there gives its address, unless `host` and `port` are set.
 result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine);
 

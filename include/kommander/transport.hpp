@@ -97,6 +97,9 @@ struct transport_context {
   std::function<std::string(node_id node)> name_of;
   /// Called with the reason when a peer refuses this node. Called by any thread; must not block. Optional.
   std::function<void(const std::string& why)> refused;
+  /// Time in which a connected peer with its disk renews the record of its start. If it does not, a later start from its disk
+  /// replaces it.
+  std::chrono::milliseconds renewal_time_max{150'000};
   std::size_t frame_bytes_max = std::size_t{1} << 20;    ///< Maximum size of a frame's body.
   std::size_t message_bytes_max = std::size_t{6} << 20;  ///< Maximum size of a message, over all its frames.
   std::size_t link_window_bytes = std::size_t{16} << 20; ///< Maximum unacknowledged bytes per peer.

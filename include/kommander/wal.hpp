@@ -168,11 +168,11 @@ struct segment_wal_options {
 };
 
 /// Returns a log in preallocated files in the directory `path`, created with mode 0700 (owner only). It needs less
-/// processor time than RocksDB and writes fewer bytes, but is newer.
+/// processor time than RocksDB and writes fewer bytes.
 wal_factory segment_wal(std::string path, segment_wal_options options = {});
 
-/// Returns the log `rocksdb`, `sqlite` or `segment` in the directory `path`, for a setting with its name. The factory
-/// returns an error for another name.
+/// Returns the log `rocksdb`, `sqlite` or `segment` in the directory `path`, for a setting with its name. `auto`: as the log
+/// there was written; a new one is `segment`. The factory returns an error for another name.
 wal_factory wal_by_name(const std::string& name, std::string path);
 
 /// Content of a log in memory. It outlives the `wal` objects that use it, so a test can restart a node.

@@ -177,6 +177,18 @@ void warn_of_members(const json& members, json& out) {
   }
 }
 
+/// A pair of nodes may lose its connection although both answer here.
+void warn_of_links(const cluster_facts& facts, json& out) {
+  member_names names{facts.members.roster};
+  for (const auto& [node, status] : facts.statuses)
+    for (auto peer : status.disconnected)
+      if (auto other = facts.statuses.find(peer);
+          other != facts.statuses.end() && (node < peer || std::ranges::count(other->second.disconnected, node) == 0))
+        out.push_back(warning("There is no connection between " + names(node).get<std::string>() + " and "
+                                + names(peer).get<std::string>() + ", although both run.",
+                              "Check the network and the firewalls between them. Their logs may name the cause."));
+}
+
 /// Names the members that a group without a leader needs.
 void warn_of_leaders(const cluster_facts& facts, const partition_table& partitions, json& out) {
   std::vector<partition_id> ids;
@@ -220,6 +232,7 @@ json warnings_of(const cluster_facts& facts, const partition_table& partitions, 
   auto result = json::array();
   warn_of_leaders(facts, partitions, result);
   warn_of_members(members, result);
+  warn_of_links(facts, result);
   member_names names{facts.members.roster};
   for (const auto& [node, status] : facts.statuses)
     for (const auto& partition : status.partitions)

@@ -171,10 +171,14 @@ json to_json(const node_status& from, const member_names& names) {
   auto partitions = json::array();
   for (const auto& partition : from.partitions)
     partitions.push_back(to_json(partition, names));
+  auto disconnected = json::array();
+  for (auto peer : from.disconnected)
+    disconnected.push_back(names(peer));
   return {{"node", names(from.self.id)},
           {"address", to_string(from.self.address)},
           {"cluster_id", from.cluster_id},
           {"maintenance", from.maintenance},
+          {"disconnected", std::move(disconnected)},
           {"syncs", from.syncs},
           {"group_writes", from.group_writes},
           {"writes", from.writes},

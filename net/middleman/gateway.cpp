@@ -65,7 +65,7 @@ void gateway::enqueue(caf::mailbox_element_ptr message, caf::execution_unit* con
   if (!link && reason.empty()) {
     if (is_hello)
       introduce(received);
-    reason = "node " + to_string(received.sender) + " is not a member";
+    reason = name(received.sender) + " is not a member";
   }
   if (!reason.empty()) {
     count_refusal(reason);
@@ -93,7 +93,7 @@ std::string gateway::reason_to_refuse(const frame& received) const {
   if (received.cluster != cluster_)
     return "its cluster_id is '" + received.cluster + "', not '" + cluster_ + "'";
   if (received.receiver != self_)
-    return "it expects node " + to_string(received.receiver) + " at the address of node " + to_string(self_)
+    return "it expects " + name(received.receiver) + " at the address of " + name(self_)
            + ": check the names and addresses in its settings";
   return {};
 }
@@ -103,15 +103,17 @@ std::string gateway::reason_to_distrust(const frame& received) const {
     return {};
   const auto* peer = current_peer();
   if (peer == nullptr || !peer->proved)
-    return "its connection is not authenticated as node " + to_string(received.sender);
+    return "its connection is not authenticated as " + name(received.sender);
   if (peer->client)
-    return "a client sends it in the name of node " + to_string(received.sender);
-  if (peer->node && peer->node != received.sender) {
-    auto name = [this](node_id id) { return name_of_ ? name_of_(id) : "node " + to_string(id); };
+    return "a client sends it in the name of " + name(received.sender);
+  if (peer->node && peer->node != received.sender)
     return name(peer->node) + " sends it in the name of " + name(received.sender)
            + ": give each node a certificate with its own name";
-  }
   return {};
+}
+
+std::string gateway::name(node_id id) const {
+  return name_of_ ? name_of_(id) : "node " + to_string(id);
 }
 
 void gateway::answer_refusal(const frame& received, const caf::strong_actor_ptr& sender, caf::execution_unit* context,

@@ -74,6 +74,7 @@ private:
   caf::strong_actor_ptr receiver_of(const frame& received) const;
   std::string reason_to_refuse(const frame& received) const;
   [[nodiscard]] std::string reason_to_distrust(const frame& received) const;
+  [[nodiscard]] std::string name(node_id id) const;
   void answer_refusal(const frame& received, const caf::strong_actor_ptr& sender, caf::execution_unit* context,
                       std::string why);
 

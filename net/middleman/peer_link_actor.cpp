@@ -85,7 +85,9 @@ private:
   [[nodiscard]] node_card own_card() const;
   bool is_accepted(const frame& received, std::string& why);
   [[nodiscard]] std::string refusal_of(const frame& received, const std::string& why) const;
-  [[nodiscard]] bool is_from_earlier_start(const frame& received) const;
+  [[nodiscard]] std::uint64_t start_from_same_disk(const frame& received) const;
+  bool is_successor(const frame& received);
+  void refuse_namesake(const frame& received, const caf::strong_actor_ptr& remote);
   void learn_address(const frame& received);
   void hang_up();
 
@@ -111,10 +113,11 @@ private:
   outbox outbox_;
   link_session session_;
   phase phase_ = phase::down;
-  caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
-  node_id peer_;                 ///< Id of the connected peer, with the number of its disk.
-  std::uint64_t peer_start_ = 0; ///< Number of the connected peer's start.
-  scribe_handle connection_;     ///< Set on the dialing side only.
+  caf::strong_actor_ptr remote_;              ///< The peer's gateway, while a connection to it is open.
+  node_id peer_;                              ///< Id of the connected peer, with the number of its disk.
+  std::uint64_t peer_start_ = 0;              ///< Number of the connected peer's start.
+  std::optional<time_point> contended_since_; ///< First refusal of a namesake since the peer last renewed its record.
+  scribe_handle connection_;                  ///< Set on the dialing side only.
   std::minstd_rand random_{std::random_device{}()};
   std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
   milliseconds pause_;
@@ -234,6 +237,7 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
 
 void peer_link_impl::come_up() {
   phase_ = phase::up;
+  contended_since_.reset();
   pause_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
   next_problem_log_ = {};
@@ -326,10 +330,17 @@ std::string peer_link_impl::refusal_of(const frame& received, const std::string&
          + why;
 }
 
-/// True if the connected process has the same disk, and was started later.
-bool peer_link_impl::is_from_earlier_start(const frame& received) const {
+/// Returns the number of the sender's start if it has the disk of the connected process, or a copy. Otherwise 0.
+std::uint64_t peer_link_impl::start_from_same_disk(const frame& received) const {
   auto content = decode_introduction(received.body);
-  return content && content->card.node == peer_ && content->card.start < peer_start_;
+  return content && content->card.node == peer_ ? content->card.start : 0;
+}
+
+/// True if the connected process has probably lost its disk to this one: it would have renewed the record of its start.
+bool peer_link_impl::is_successor(const frame& received) {
+  contended_since_ = contended_since_.value_or(now());
+  return start_from_same_disk(received) > peer_start_
+         && now() - *contended_since_ >= settings_.context.renewal_time_max;
 }
 
 /// Stores the address that the peer has sent in its hello or welcome.
@@ -453,21 +464,29 @@ void peer_link_impl::on_new_card(const frame& received) {
     report_refusal(refusal_of(received, why));
     return go_down("refused", true);
   }
+  contended_since_.reset();
   log_->debug("{}: it has renewed the record of its start", describe(settings_));
   take(received);
+}
+
+/// Two processes use the id of this peer. The connected one stays.
+void peer_link_impl::refuse_namesake(const frame& received, const caf::strong_actor_ptr& remote) {
+  ++counters_.frames_refused;
+  auto start = start_from_same_disk(received);
+  if (std::string why; start != 0 && start < peer_start_ && !is_accepted(received, why))
+    return answer_refusal(remote, received.epoch, std::move(why));
+  auto remedy = start > peer_start_ ? " with the same disk: end it, or wait until it counts as lost"
+                                    : ": give each node a name of its own";
+  answer_refusal(remote, received.epoch, describe(settings_) + " is in use by another process" + remedy);
 }
 
 /// Replaces the previous connection by a new one from the peer.
 void peer_link_impl::on_hello(const frame& received) {
   auto remote = current_sender();
   if (phase_ == phase::up && remote && remote->node() != remote_->node() && now() - heard_ < takeover_timeout) {
-    // Two processes use the id of this peer. The connected one stays.
-    ++counters_.frames_refused;
-    if (std::string why; is_from_earlier_start(received) && !is_accepted(received, why))
-      return answer_refusal(remote, received.epoch, std::move(why));
-    return answer_refusal(remote, received.epoch,
-                          "the name of node " + to_string(settings_.peer.id) + " is in use by a process at "
-                            + to_string(settings_.peer.address) + ": give each node a name of its own");
+    if (!is_successor(received))
+      return refuse_namesake(received, remote);
+    go_down("it has not renewed the record of its start, and another process has its disk");
   }
   auto has_begun = phase_ == phase::greeting || phase_ == phase::up;
   auto goes_first = settings_.dials && settings_.context.self.id < settings_.peer.id;

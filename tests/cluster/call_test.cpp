@@ -90,6 +90,32 @@ CAF_TEST(an actor gets only successful answers and errors with an outcome) {
   CAF_CHECK_NOT_EQUAL(system.render(why).find("partition 77"), std::string::npos);
 }
 
+CAF_TEST(each request is answered once and keeps the error of its receiver) {
+  std::promise<int> counted;
+  auto echo = system.spawn([]() -> caf::behavior {
+    return {
+      [](const get_metrics&) { return node_metrics{"metrics"}; },
+      [](const get_settings&) -> caf::result<node_settings> {
+        return error_of({status::unauthorized, "not you"});
+      },
+    };
+  });
+  auto refused = call_unchecked(echo, get_settings{});
+  CAF_REQUIRE(!refused);
+  CAF_CHECK(refused.error().code == status::unauthorized);
+  CAF_CHECK_EQUAL(refused.error().message, "not you");
+  system.spawn([&](caf::event_based_actor* self) {
+    auto answers = std::make_shared<int>(0);
+    ask(
+      self, echo, get_metrics{}, [=](const node_metrics&) { ++*answers; }, [=](const caf::error&) { ++*answers; });
+    ask(
+      self, echo, get_settings{}, [](const node_settings&) {},
+      [=, &counted](const caf::error&) { counted.set_value(*answers); });
+  });
+  CAF_CHECK_EQUAL(counted.get_future().get(), 1);
+  caf::anon_send_exit(echo, caf::exit_reason::user_shutdown);
+}
+
 CAF_TEST(errors have the outcome of their status) {
   CAF_CHECK(outcome(error_of({status::proposal_timeout, "late"})) == proposal_outcome::unknown);
   CAF_CHECK(outcome(error_of({status::payload_too_large, "large"})) == proposal_outcome::not_applied);

@@ -170,6 +170,25 @@ CAF_TEST(members with different lists never found a cluster and each learns the 
   CAF_CHECK(all.members.at(3).last_refusal().ends_with(" 2,3"));
 }
 
+CAF_TEST(a server with copied settings and other addresses is refused) {
+  auto with_addresses = [](std::uint64_t number, std::vector<std::string> addresses) {
+    founding_options options;
+    options.self = id(number, 1);
+    options.first_members = ids({1, 2, 3});
+    options.addresses = std::move(addresses);
+    options.first_member_names = "n1 at p1, n2 at p2, n3 at p3";
+    return founding_core{std::move(options)};
+  };
+  auto third = with_addresses(3, {"p1:1", "p2:1", "p3:1"});
+  auto ask = [&](std::vector<std::string> addresses) {
+    return third.answer(id(1, 1), founding_request{ids({1, 2, 3}), {}, 11, std::move(addresses)});
+  };
+  auto refused = ask({"s1:1", "s2:1", "p3:1"}); // the address of the third one was forgotten
+  CAF_CHECK(refused.code == status::invalid_argument);
+  CAF_CHECK_NOT_EQUAL(refused.reason.find("n2 at p2"), std::string::npos);
+  CAF_CHECK(ask({"own:1", "p2:1", "other:1"}).code == status::success); // each node names itself as it likes
+}
+
 CAF_TEST(a record with an old ticket has no effect) {
   const cluster_record record{99, ids({1, 2, 3}, 1)};
   auto second = first_member(2, ids({1, 2, 3}));

@@ -185,7 +185,7 @@ CAF_TEST(nodes with a secret accept only programs that know it) {
     auto name = "--cluster-id=" + options.cluster_id;
     CAF_CHECK(has(output_of(servers, {"status"}, unreachable), "--client-secret-file"));
     CAF_CHECK(has(output_of(servers, {"status", known, name}), "3 of 3 members up"));
-    CAF_CHECK(has(output_of(servers, {"create", known, name}, refused), "--client-rights"));
+    CAF_CHECK(has(output_of(servers, {"create", known, name}, refused), "client_rights"));
     CAF_CHECK(has(output_of(servers, {"status", "--client-secret-file=/nowhere"}, wrong_usage), "/nowhere"));
   });
 }

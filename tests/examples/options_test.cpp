@@ -77,7 +77,7 @@ const std::string three = "n1@127.0.0.1:4001,n2@127.0.0.1:4002,7@[::1]:4003";
 CAF_TEST(a member finds its own address among the members) {
   auto x = accepted({"--initial-cluster", three, "--raft-nodename", "n2", "--wal-path", "somewhere"});
   CAF_CHECK_EQUAL(x.raft.port, 4002u);
-  CAF_CHECK_EQUAL(x.wal_adapter, "rocksdb");
+  CAF_CHECK_EQUAL(x.wal_adapter, "auto");
   CAF_REQUIRE_EQUAL(x.members.size(), 3u);
   CAF_CHECK(x.members[0] == (node_info{derive_node_id("n1"), {"127.0.0.1", 4001}}));
   CAF_CHECK(x.members[2] == (node_info{node_id{7}, {"::1", 4003}}));
@@ -234,8 +234,8 @@ CAF_TEST(the log may be in segment files) {
 }
 
 CAF_TEST(a log on disk needs a folder) {
-  refused({}, {"--wal-path", "rocksdb"});
-  refused({"--wal-adapter", "sqlite"}, {"--wal-path", "sqlite"});
+  refused({}, {"--wal-path", "folder"});
+  refused({"--wal-adapter", "sqlite"}, {"--wal-path"});
   refused({"--wal-adapter", "tape", "--wal-path", "x"}, {"--wal-adapter", "tape", "rocksdb", "sqlite"});
 }
 

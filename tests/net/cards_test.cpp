@@ -69,3 +69,27 @@ CAF_TEST(a peer with a refused card learns the reason and is accepted with anoth
   }
   log->sinks().pop_back();
 }
+
+CAF_TEST(a later start from the disk of a peer replaces it unless the peer renews its record) {
+  for (auto renews : {true, false}) {
+    std::atomic<std::uint64_t> renewals{1};
+    auto shows = [&](std::uint64_t start, bool changes) {
+      return [&renewals, start, changes](transport_context& x) {
+        x.card = [&renewals, start, changes] {
+          return node_card{present_disk, 0, start, {start}, {changes ? renewals.fetch_add(1) : 1}};
+        };
+      };
+    };
+    test_node one{node_1, 0, "test", [](transport_context& x) { x.renewal_time_max = std::chrono::seconds{1}; }};
+    test_node before{node_2, 0, "test", shows(3, renews)};
+    CAF_REQUIRE(join_nodes(one, before));
+    test_node after{node_2, 0, "test", shows(4, false)};
+    after.open_link(one.self(), true);
+    if (!renews) {
+      CAF_CHECK(after.await_connected(node_1));
+      continue;
+    }
+    CAF_CHECK(one.await(node_2, [](const link_status& x) { return x.frames_refused >= 12; })); // more than a second
+    CAF_CHECK(!after.status(node_1).connected);
+  }
+}

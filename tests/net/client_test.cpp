@@ -1,6 +1,7 @@
 /// Clients over the client port, with a raft actor that answers by itself.
 #define CAF_SUITE net_client
 
+#include "kommander/call.hpp"
 #include "kommander/raft.hpp"
 #include "net/middleman/system_module.hpp"
 #include "tests/net/basp.hpp"
@@ -150,12 +151,10 @@ struct fixture {
 
   template <class Answer, class Request>
   Answer ask(const raft_actor& receiver, Request x) {
-    Answer result;
-    caf::scoped_actor self{client};
-    self->request(receiver, patience, std::move(x))
-      .receive([&](const Answer& y) { result = y; },
-               [&](const caf::error& why) { CAF_ERROR("no answer: " << client.render(why)); });
-    return result;
+    auto answer = call_unchecked(receiver, std::move(x), patience);
+    if (!answer)
+      CAF_FAIL("no answer: " << answer.error().message);
+    return *std::move(answer);
   }
 
   net::socket_counters& counters() {

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "actors/common/log_metadata.hpp"
 #include "actors/node/node_log.hpp"
 
 using namespace kommander;
@@ -69,6 +70,36 @@ CAF_TEST(the log of another node is refused with both names) {
   nodes.set_names({{n1, "ann"}, {n2, "bob"}});
   CAF_CHECK(says(bind_node(*log, n2, {}, nodes).error(), "belongs to ann, but this node is bob:"));
   CAF_CHECK(bound(*log, n1) == id);
+}
+
+CAF_TEST(a start that was refused leaves no name in an unused log) {
+  auto log = new_log();
+  auto first = bound(*log, n1);
+  CAF_REQUIRE(log->set_metadata(cluster_name_key, "shop"));
+  CAF_REQUIRE(forget_refused_start(*log, n1, "shop")); // nothing to forget
+  CAF_CHECK(bound(*log, n1) == first);
+  CAF_REQUIRE(log->set_metadata(first_members_key, to_string(first))); // it was about to found a cluster of its own
+  CAF_REQUIRE(forget_refused_start(*log, n2, "shop"));
+  CAF_CHECK(is_same_node(bound(*log, n2), n2));
+  CAF_CHECK_EQUAL(*log->get_metadata(first_members_key), "");
+  CAF_REQUIRE(log->set_metadata(first_members_key, std::string{joined_later})); // it was about to join
+  CAF_REQUIRE(forget_refused_start(*log, n1, "shop"));
+  CAF_CHECK(is_same_node(bound(*log, n1), n1));
+}
+
+CAF_TEST(a log that was used keeps its names) {
+  auto founded = new_log();
+  bound(*founded, n1);
+  CAF_REQUIRE(founded->set_metadata(first_members_key, "1,2,3"));
+  auto voted = new_log();
+  bound(*voted, n1);
+  partition_write vote;
+  vote.state = hard_state{raft_term{1}, n1};
+  CAF_REQUIRE(voted->write({&vote, 1}));
+  for (auto* log : {founded.get(), voted.get()}) {
+    CAF_REQUIRE(forget_refused_start(*log, n2, "shop"));
+    CAF_CHECK(!bind_node(*log, n2, {}));
+  }
 }
 
 CAF_TEST(unreadable ids and numbers of starts are refused) {

@@ -45,11 +45,8 @@ struct host::state {
 
   template <class Answer, class Handle, class Request>
   Answer ask(const Handle& target, Request x) {
-    Answer answer{};
-    caf::scoped_actor asking{system};
-    asking->request(target, patience, std::move(x))
-      .receive([&](const Answer& y) { answer = y; }, [](const caf::error&) {});
-    return answer;
+    auto answer = call_unchecked<Handle, Request, Answer>(target, std::move(x), patience);
+    return answer ? *std::move(answer) : Answer{};
   }
 };
 
@@ -74,12 +71,10 @@ host::host(const std::string& name, const node_info& contact) : state_{std::make
 }
 
 host::~host() {
-  caf::scoped_actor self{state_->system};
   if (state_->node)
-    self->request(state_->node, caf::infinite, stop{})
-      .receive([](const operation_result&) {}, [](const caf::error&) {});
+    call(state_->node, stop{});
   state_->system.middleman().unpublish(state_->greeter_actor);
-  self->send_exit(state_->greeter_actor, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(state_->greeter_actor, caf::exit_reason::user_shutdown);
 }
 
 const node_info& host::self() const {

@@ -55,7 +55,7 @@ CAF_TEST(a follower is killed under load and its leader continues) {
 }
 
 CAF_TEST(a leader that is killed while its partitions are quiescent is replaced) {
-  with_cluster({}, [](cluster& servers, client& user) {
+  with_cluster({.wal_adapter = "rocksdb"}, [](cluster& servers, client& user) {
     auto all_sleep = [&] {
       for (auto i : servers.running())
         if (!std::ranges::all_of(user.status(i).partitions, &kommander::partition_status::quiesced))
@@ -107,7 +107,7 @@ CAF_TEST(without a majority no write is acknowledged and with one all writes are
 }
 
 CAF_TEST(all nodes are killed at once and return with all acknowledged entries) {
-  with_cluster({}, [](cluster& servers, client& user) {
+  with_cluster({.wal_adapter = "rocksdb"}, [](cluster& servers, client& user) {
     user.run();
     for (auto round = 0; round < 3; ++round) {
       user.await_progress(150);

@@ -208,6 +208,35 @@ CAF_TEST(logs of other kinds are not changed) {
   CAF_CHECK(contains(unknown.error().message, "'tape'"));
 }
 
+CAF_TEST(a new log has segment files and an existing one keeps its adapter) {
+  temporary_directory directory;
+  for (const auto* name : {"rocksdb", "sqlite", "segment"}) {
+    { write(*open(wal_by_name(name, directory / name)), append(1, 1, 3, 1)); }
+    CAF_CHECK(holds(*open(wal_by_name("auto", directory / name)), 1, make_entries(1, 3, 1)));
+  }
+  { write(*open(wal_by_name("auto", directory / "new")), append(1, 1, 3, 1)); }
+  CAF_CHECK(holds(*open(segment_wal(directory / "new")), 1, make_entries(1, 3, 1)));
+}
+
+CAF_TEST(repeated starts do not fill the disk) {
+  temporary_directory directory;
+  auto path = directory / "log";
+  const segment_wal_options options{true, std::size_t{1} << 20};
+  auto log = open(segment_wal(path, options));
+  write(*log, append(1, 1, 2000, 1, 4000)); // remains, so the first file does
+  std::size_t most = 0;
+  for (int i = 0; i < 300; ++i) {
+    log.reset();
+    log = open(segment_wal(path, options));
+    for (const auto* key : {"starts", "node", "known", "cluster"}) // as a node that ends at once
+      value_of(log->set_metadata(key, std::string(500, static_cast<char>('a' + i % 20))));
+    most = std::max(most, bytes_in(path));
+  }
+  CAF_MESSAGE("at most " << most << " bytes on disk");
+  CAF_CHECK(most <= 2 * 8'500'000 + 8 * options.segment_bytes);
+  CAF_CHECK(holds(*log, 1, make_entries(1, 2000, 1, 4000)));
+}
+
 CAF_TEST(a missing or foreign file is reported) {
   temporary_directory directory{true};
   auto path = directory / "log";

@@ -131,7 +131,7 @@ result<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, const ro
   try {
     if (auto prepared = prepare_directory(path); !prepared)
       return prepared.error();
-    if (auto alone = refuse_other_log(path, "rocksdb_wal"); !alone)
+    if (auto alone = refuse_other_log(path, "rocksdb"); !alone)
       return alone.error();
     if (!files)
       files = rocksdb::FileSystem::Default();

@@ -80,7 +80,7 @@ result<std::unique_ptr<wal>> segment_log::open(const std::string& path, const se
                               + std::to_string(segment_bytes_max));
     if (auto prepared = prepare_directory(path); !prepared)
       return prepared.error();
-    if (auto alone = refuse_other_log(path, "segment_wal"); !alone)
+    if (auto alone = refuse_other_log(path, "segment"); !alone)
       return alone.error();
     auto lock = directory_lock::acquire(path);
     if (!lock)
@@ -133,6 +133,11 @@ wal_factory segment_wal(std::string path, segment_wal_options options) {
 }
 
 wal_factory wal_by_name(const std::string& name, std::string path) {
+  if (name == "auto")
+    return [path = std::move(path)] {
+      auto present = adapter_in(path);
+      return wal_by_name(present.empty() ? "segment" : std::string{present}, path)();
+    };
   if (name == "rocksdb")
     return rocksdb_wal(std::move(path));
   if (name == "sqlite")
@@ -140,7 +145,7 @@ wal_factory wal_by_name(const std::string& name, std::string path) {
   if (name == "segment")
     return segment_wal(std::move(path));
   return [name]() -> result<std::unique_ptr<wal>> {
-    return invalid_argument("there is no log adapter '" + name + "': use rocksdb, sqlite or segment");
+    return invalid_argument("there is no log adapter '" + name + "': use auto, rocksdb, sqlite or segment");
   };
 }
 

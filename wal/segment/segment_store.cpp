@@ -29,6 +29,10 @@ constexpr std::uint64_t unclean_segments_max = 4;
 constexpr std::uint64_t copied_bytes_min = std::uint64_t{64} << 10;
 constexpr std::uint64_t read_bytes_min = std::uint64_t{1} << 20;
 
+/// Size of a new file for the first segment after a start. It is no larger than the records that the batches of a start move
+/// out of the oldest segment, so repeated starts do not fill the disk.
+constexpr std::uint64_t first_bytes = std::uint64_t{256} << 10;
+
 /// Memory that a batch keeps for the next one.
 constexpr std::size_t kept_memory_max = std::size_t{16} << 20;
 
@@ -79,6 +83,7 @@ result<done> segment_store::load() {
   index_ = std::move(loaded->index);
   next_sequence_ = loaded->next_sequence;
   next_file_ = loaded->next_file;
+  has_started_ = false;
   return done{};
 }
 
@@ -172,9 +177,10 @@ result<done> segment_store::start_segment(std::uint64_t batch_size) {
 result<segment_ptr> segment_store::take_file(std::uint64_t size) {
   auto wanted = std::max<std::uint64_t>(size, options_.segment_bytes);
   auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == wanted; };
+  auto is_first = !std::exchange(has_started_, true);
   auto unused = std::ranges::find_if(unused_, fits);
   if (unused == unused_.end())
-    return create_file(wanted);
+    return create_file(is_first ? std::max(size, std::min(first_bytes, options_.segment_bytes)) : wanted);
   auto found = std::move(*unused);
   unused_.erase(unused);
   return found;

@@ -104,6 +104,7 @@ private:
   std::uint64_t cleaned_generation_ = 0; ///< Segment that is being cleaned.
   std::uint64_t cleaned_up_to_ = 0;      ///< Position in it. All valid records before it are stored again.
   std::atomic<bool> has_failed_{false};
+  bool has_started_ = true;    ///< False until the first segment after the log was opened.
   bool copied_damage_ = false; ///< True if the next batch has a damaged record of an old segment.
 
   mutable std::mutex mutex_; ///< Protects the next fields from changes. Only the writing thread changes them.

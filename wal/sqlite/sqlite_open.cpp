@@ -31,7 +31,7 @@ result<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const sql
                                                  + "; it must be 1 to " + std::to_string(shards_max)};
     if (auto prepared = prepare_directory(path); !prepared)
       return prepared.error();
-    if (auto alone = refuse_other_log(path, "sqlite_wal"); !alone)
+    if (auto alone = refuse_other_log(path, "sqlite"); !alone)
       return alone.error();
     auto lock = directory_lock::acquire(path);
     if (!lock)

@@ -45,7 +45,7 @@ leader_result node_impl::on_is_leader(const is_leader& query) const {
 /// Passes a transfer with a target on to the leader on another node.
 caf::result<operation_result> node_impl::on_transfer(const transfer_leadership& transfer) {
   const auto* known = leadership_.find(transfer.partition);
-  auto is_led_elsewhere = known != nullptr ? known->leader && known->leader != parts_.self.id
+  auto is_led_elsewhere = known != nullptr ? known->leader != parts_.self.id // or the leader is not known yet
                                            : placed_elsewhere(transfer.partition) != nullptr;
   if (!transfer.target || !is_led_elsewhere || phase_ != node_phase::running)
     return pass_on(transfer);
@@ -108,7 +108,9 @@ void node_impl::deliver(const std::vector<wait_answer>& answers) {
     if (promise != nullptr && answer.code == status::unknown_partition)
       promise->deliver(on_get_leader({answer.absent}));
     else if (promise != nullptr)
-      promise->deliver(leader_result{answer.code, parts_.links->describe(answer.leader), answer.term, answer.reason});
+      promise->deliver(leader_result{
+        answer.code, parts_.links->describe(answer.leader), answer.term,
+        answer.code == status::proposal_timeout ? answer.reason + parts_.links->silent_text() : answer.reason});
     else
       std::get<operation_promise>(found.mapped()).deliver(operation_result{answer.code, answer.reason});
   }

@@ -133,7 +133,7 @@ caf::result<progress_report> node_impl::on_progress_request(const progress_reque
 /// A node without a roster opens links to all contacts. A node with a roster uses a contact only for the new address of
 /// a member, and only while partition 0 has no known leader, because contacts are not verified.
 void node_impl::on_contacts(const contacts_found& found) {
-  if (phase_ != node_phase::running)
+  if (phase_ != node_phase::running || parts_.identity->is_replaced())
     return;
   found_.clear();
   const auto* system = leadership_.find(partition_id{});
@@ -258,9 +258,21 @@ void node_impl::end_old_links() {
     publish_links();
 }
 
+/// A process that has lost its disk must not keep its successor from connecting to the other members.
+void node_impl::cut_off_if_replaced() {
+  if (links_.empty() || !parts_.identity->is_replaced())
+    return;
+  for (const auto& [id, link] : links_) {
+    demonitor(link.link.address());
+    send_exit(link.link, caf::exit_reason::user_shutdown);
+  }
+  links_.clear();
+  publish_links();
+}
+
 void node_impl::on_introduced(const node_introduced& introduced) {
   const auto& [peer] = introduced;
-  if (phase_ != node_phase::running || is_same_node(peer.id, parts_.self.id))
+  if (phase_ != node_phase::running || parts_.identity->is_replaced() || is_same_node(peer.id, parts_.self.id))
     return;
   if (auto found = links_.find(peer.id); found != links_.end()) {
     auto& link = found->second;
@@ -286,6 +298,11 @@ void node_impl::on_liveness(const liveness_changed& change) {
   if (phase_ != node_phase::running || !change.view)
     return;
   liveness_ = change.view;
+  std::vector<node_id> silent;
+  for (const auto& peer : liveness_->nodes)
+    if (peer.state != liveness::alive)
+      silent.push_back(peer.node);
+  parts_.links->set_silent(std::move(silent));
   report_majorities();
   send(coordinator_, change);
   send(member_, change);
@@ -315,7 +332,8 @@ void node_impl::on_roster_heard(const roster_heard& heard) {
   byte_reader in{heard.content};
   cluster_roster roster;
   in.formatted(roster);
-  if (phase_ != node_phase::running || !in.complete() || roster.version <= roster_.version)
+  if (phase_ != node_phase::running || parts_.identity->is_replaced() || !in.complete()
+      || roster.version <= roster_.version)
     return;
   for (const auto& member : roster.members) {
     auto found = links_.find(without_disk(member.id));

@@ -238,6 +238,9 @@ private:
   partition_status absent_status(partition_id id, const std::string& reason) const;
   node_settings present_settings() const;
   node_status own_status();
+  void describe_node(const std::vector<partition_id>& partitions, bool leading,
+                     std::function<void(node_status&&)> next);
+  void ask_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& wanted, std::function<void(node_status&&)> next);
   void ask_status(const std::shared_ptr<status_collector>& collector, partition_id id);
   caf::result<node_metrics> on_get_metrics();
@@ -284,6 +287,7 @@ private:
   void end_logs();
   void end_links();
   void on_tick();
+  void cut_off_if_replaced();
 
   node_parts parts_;
   std::shared_ptr<spdlog::logger> log_;

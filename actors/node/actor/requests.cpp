@@ -72,7 +72,7 @@ std::optional<propose_result> node_impl::charge(partition_id partition, queue_co
 
 caf::result<pending_tickets> node_impl::on_get_pending_tickets(const get_pending_tickets& query) {
   if (auto refusal = refuse(query.partition))
-    return pending_tickets{refusal->code, {}};
+    return pending_tickets{refusal->code, {}, std::move(refusal->reason)};
   return delegate(partitions_.at(query.partition).actor, query);
 }
 

@@ -22,8 +22,8 @@ caf::result<node_status> node_impl::on_get_status(const get_status& query) {
   if (query.node && !is_same_node(query.node, parts_.self.id))
     return ask_for_status(query);
   auto promise = make_response_promise<status_promise>();
-  collect_status(partitions_in(query.partitions, query.leading),
-                 [promise](node_status&& result) mutable { promise.deliver(std::move(result)); });
+  describe_node(query.partitions, query.leading,
+                [promise](node_status&& result) mutable { promise.deliver(std::move(result)); });
   return promise;
 }
 
@@ -64,11 +64,56 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
 /// Answers another member.
 caf::result<status_report> node_impl::on_status_request(const status_request& query) {
   auto promise = make_response_promise<caf::typed_response_promise<status_report>>();
-  collect_status(partitions_in(query.partitions, query.leading),
-                 [promise, self = parts_.self.id](node_status&& found) mutable {
-                   promise.deliver(status_report{status::success, self, {}, encode(found)});
-                 });
+  describe_node(query.partitions, query.leading, [promise, self = parts_.self.id](node_status&& found) mutable {
+    promise.deliver(status_report{status::success, self, {}, encode(found)});
+  });
   return promise;
+}
+
+void node_impl::describe_node(const std::vector<partition_id>& partitions, bool leading,
+                              std::function<void(node_status&&)> next) {
+  ask_links([=, this, wanted = partitions_in(partitions, leading)](const std::vector<link_status>& links) {
+    std::vector<node_id> disconnected;
+    for (const auto& member : roster_.members) {
+      auto name = without_disk(member.id);
+      auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
+      if (!is_same_node(name, parts_.self.id) && std::ranges::none_of(links, is_link))
+        disconnected.push_back(name);
+    }
+    collect_status(wanted, [=](node_status&& found) {
+      found.disconnected = disconnected;
+      next(std::move(found));
+    });
+  });
+}
+
+/// Calls `next` with the state of all links, in the order of the nodes.
+void node_impl::ask_links(std::function<void(std::vector<link_status>&&)> next) {
+  struct collector {
+    std::map<node_id, link_status> links;
+    std::size_t missing = 1;
+  };
+  auto all = std::make_shared<collector>();
+  auto answered = [=] {
+    if (--all->missing > 0)
+      return;
+    std::vector<link_status> links;
+    for (auto& [peer, link] : all->links)
+      links.push_back(link);
+    next(std::move(links));
+  };
+  for (const auto& [id, link] : links_) {
+    ++all->missing;
+    request(link.link, caf::infinite, get_link_status{})
+      .then(
+        [=, peer = id](const link_status& status) {
+          auto& known = all->links[peer] = status;
+          known.peer = peer;
+          answered();
+        },
+        [=](const caf::error&) { answered(); });
+  }
+  answered();
 }
 
 void node_impl::collect_status(const std::set<partition_id>& wanted, std::function<void(node_status&&)> next) {
@@ -148,16 +193,8 @@ node_settings node_impl::present_settings() const {
 
 /// Collects the state of the links, and then that of the partitions that are awake.
 caf::result<node_metrics> node_impl::on_get_metrics() {
-  struct collector {
-    std::vector<link_status> links;
-    std::vector<std::string> peers;
-    std::size_t missing = 1;
-  };
   auto promise = make_response_promise<caf::typed_response_promise<node_metrics>>();
-  auto all = std::make_shared<collector>();
-  auto next = [=, this]() mutable {
-    if (--all->missing > 0)
-      return;
+  ask_links([=, this](std::vector<link_status>&& links) {
     std::set<partition_id> awake; // and those that have stopped
     for (const auto& [id, partition] : partitions_)
       if (const auto* known = leadership_.find(id);
@@ -165,6 +202,9 @@ caf::result<node_metrics> node_impl::on_get_metrics() {
         awake.insert(id);
     for (const auto& [id, reason] : leadership_.failures())
       awake.insert(id);
+    std::vector<std::string> peers;
+    for (const auto& link : links)
+      peers.push_back(parts_.links->short_name(link.peer));
     collect_status(awake, [=, this](node_status&& status) mutable {
       auto dead = std::ranges::count(liveness_->nodes, liveness::dead, [](const auto& seen) { return seen.state; });
       metric_sources from{*counters_,
@@ -173,23 +213,11 @@ caf::result<node_metrics> node_impl::on_get_metrics() {
                           partitions_.size(),
                           roster_.members.size(),
                           static_cast<std::uint64_t>(dead),
-                          std::move(all->links),
-                          std::move(all->peers)};
+                          links,
+                          peers};
       promise.deliver(node_metrics{metrics_text(from)});
     });
-  };
-  for (const auto& [id, link] : links_) {
-    ++all->missing;
-    request(link.link, caf::infinite, get_link_status{})
-      .then(
-        [=, this, peer = id](const link_status& status) mutable {
-          all->links.push_back(status);
-          all->peers.push_back(parts_.links->short_name(peer));
-          next();
-        },
-        [=](const caf::error&) mutable { next(); });
-  }
-  next();
+  });
   return promise;
 }
 

@@ -62,6 +62,9 @@ private:
   std::optional<propose_result> refuse_payloads(const propose& request) const;
   std::optional<propose_result> refuse_undecided() const;
   propose_result refusal(status code, std::string reason) const;
+  /// Returns the reason for a failed proposal, with the members that do not answer.
+  [[nodiscard]] std::string explain_now(status code) const;
+  [[nodiscard]] std::string missing_for(status code) const;
   [[nodiscard]] std::string explain_moved(const std::string& reason, std::uint32_t key_hash) const;
   /// Returns the error of a partition that is stopping or has failed; empty while it works.
   std::optional<operation_result> refuse_stopped() const;

@@ -257,7 +257,7 @@ std::optional<propose_result> partition_impl::refuse_now() const {
     return refusal(status::restore_in_progress, "partition " + to_string(partition_)
                                                   + " still delivers the entries that were committed before the start");
   if (!core_.is_leader())
-    return refusal(status::node_is_not_leader, explain(status::node_is_not_leader, partition_));
+    return refusal(status::node_is_not_leader, explain_now(status::node_is_not_leader));
   if (core_.is_handing_over())
     return refusal(status::transfer_in_progress, explain(status::transfer_in_progress, partition_));
   return std::nullopt;

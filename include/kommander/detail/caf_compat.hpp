@@ -4,6 +4,7 @@
 
 #include <caf/all.hpp>
 
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -38,6 +39,20 @@ using typed = caf::typed_actor<typename signature<Fs>::type...>;
 template <class Wanted, class Handle>
 inline constexpr bool understands =
   caf::detail::tl_subset_of<typename Wanted::signatures, typename Handle::signatures>::value;
+
+/// True if a `Handle` accepts a `Request` as its only argument.
+template <class Handle, class Request>
+inline constexpr bool accepts =
+  caf::response_type_unbox<caf::signatures_of_t<Handle>, caf::detail::type_list<Request>>::valid;
+
+/// Content of a received message.
+using message_content = caf::type_erased_tuple;
+
+/// Moves the only element out of a message. Unset: the message has another type.
+template <class T>
+std::optional<T> take(message_content& received) {
+  return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
+}
 
 /// Sends a message with high priority, so that elections and heartbeats do not wait behind proposals.
 template <class Self, class Handle, class T>
@@ -141,14 +156,29 @@ typename Inspector::result_type inspect_fields(Inspector& f, std::tuple<Added&..
 
 } // namespace kommander::cafx
 
-/// Defines `inspect` for a message type, for example `KOMMANDER_INSPECT(propose, x.partition, x.type)`; `x` is the
-/// message. Use it in the namespace of the type.
+/// Declares `inspect` for a message type, in the namespace of the type. CAF needs it for each message, so only one file
+/// compiles the fields.
+#define KOMMANDER_INSPECTED(type_name_)                                                                                \
+  caf::error inspect(caf::serializer& f, type_name_& x);                                                               \
+  caf::error inspect(caf::deserializer& f, type_name_& x);                                                             \
+  void inspect(caf::detail::stringification_inspector& f, type_name_& x);
+
+/// Defines it in a source file, for example `KOMMANDER_INSPECT(propose, x.partition, x.type)`; `x` is the message.
 #define KOMMANDER_INSPECT(type_name_, ...) KOMMANDER_INSPECT_WITH(type_name_, () __VA_OPT__(, ) __VA_ARGS__)
 
 /// The same with the fields that later releases have added: `KOMMANDER_INSPECT_WITH(propose, (x.more), x.partition)`.
 #define KOMMANDER_INSPECT_WITH(type_name_, added_, ...)                                                                \
   template <class Inspector>                                                                                           \
-  typename Inspector::result_type inspect(Inspector& f, [[maybe_unused]] type_name_& x) {                              \
+  static typename Inspector::result_type inspect_fields(Inspector& f, [[maybe_unused]] type_name_& x) {                \
     return ::kommander::cafx::inspect_fields(f, std::tie added_,                                                       \
                                              caf::meta::type_name(#type_name_) __VA_OPT__(, ) __VA_ARGS__);            \
+  }                                                                                                                    \
+  caf::error inspect(caf::serializer& f, type_name_& x) {                                                              \
+    return inspect_fields(f, x);                                                                                       \
+  }                                                                                                                    \
+  caf::error inspect(caf::deserializer& f, type_name_& x) {                                                            \
+    return inspect_fields(f, x);                                                                                       \
+  }                                                                                                                    \
+  void inspect(caf::detail::stringification_inspector& f, type_name_& x) {                                             \
+    inspect_fields(f, x);                                                                                              \
   }

@@ -1,76 +1,64 @@
-/// Fields and type ids of the messages, for CAF. Part of kommander/messages.hpp, which declares the messages.
+/// Type ids of the messages, for CAF. Part of kommander/messages.hpp, which declares the messages. Their fields are listed in
+/// actors/messages/fields.cpp.
 #pragma once
 
 #include "kommander/messages.hpp"
 
 namespace kommander {
 
-KOMMANDER_INSPECT(propose, x.partition, x.type, x.payloads, x.auto_commit, x.expected_generation, x.key_hash, x.client,
-                  x.sequence, x.decide_within, x.forward, x.timeout)
-KOMMANDER_INSPECT(batch_entry, x.type, x.payload, x.auto_commit, x.expected_generation, x.key_hash)
-KOMMANDER_INSPECT(propose_batch, x.partition, x.entries, x.client, x.sequence, x.decide_within, x.forward, x.timeout)
-KOMMANDER_INSPECT(propose_batch_result, x.results)
-KOMMANDER_INSPECT(commit_proposal, x.partition, x.ticket, x.forward, x.timeout)
-KOMMANDER_INSPECT(rollback_proposal, x.partition, x.ticket, x.forward, x.timeout)
-KOMMANDER_INSPECT(checkpoint, x.partition, x.forward, x.timeout)
-KOMMANDER_INSPECT(query, x.partition, x.payload, x.policy, x.expected_generation, x.key_hash, x.forward, x.timeout)
-KOMMANDER_INSPECT(query_result, x.code, x.answer, x.index, x.age, x.leader, x.reason)
-KOMMANDER_INSPECT(get_pending_tickets, x.partition)
-KOMMANDER_INSPECT(pending_ticket, x.ticket, x.index, x.entries, x.bytes, x.decide_before)
-KOMMANDER_INSPECT(pending_tickets, x.code, x.tickets)
-KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason)
-KOMMANDER_INSPECT(wait_for_leader, x.partition, x.stable_for, x.timeout)
-KOMMANDER_INSPECT(get_leader, x.partition)
-KOMMANDER_INSPECT(is_leader, x.partition)
-KOMMANDER_INSPECT(leader_result, x.code, x.leader, x.term, x.reason)
-KOMMANDER_INSPECT(transfer_leadership, x.partition, x.target)
-KOMMANDER_INSPECT(step_down, x.partition)
-KOMMANDER_INSPECT(read_barrier, x.partition, x.policy, x.expected_generation, x.key_hash)
-KOMMANDER_INSPECT(read_result, x.code, x.index, x.leader, x.reason)
-KOMMANDER_INSPECT(get_partition_map)
-KOMMANDER_INSPECT(hash_range, x.first, x.last)
-KOMMANDER_INSPECT(partition_placement, x.factor, x.replicas, x.former, x.phase, x.version)
-KOMMANDER_INSPECT(leader_preference, x.node, x.zone)
-KOMMANDER_INSPECT(partition_info, x.id, x.state, x.routed, x.range, x.current, x.created, x.created_by_split,
-                  x.initial_range, x.initial_voters, x.placement, x.preferred)
-KOMMANDER_INSPECT(operation_info, x.id, x.kind, x.phase, x.source, x.target, x.routed, x.moving,
-                  x.application_moves_data, x.source_generation, x.target_generation, x.reason)
-KOMMANDER_INSPECT(member_info, x.id, x.address, x.zone, x.role, x.joined, x.evicted, x.name, x.client, x.maintenance,
-                  x.format)
-KOMMANDER_INSPECT(cluster_roster, x.version, x.members)
-KOMMANDER_INSPECT(partition_map, x.version, x.partitions, x.operations, x.next_id, x.replication_factor, x.roster,
-                  x.preferred, x.format)
-KOMMANDER_INSPECT(change_partitions, x.what, x.partition, x.other, x.routed, x.range, x.boundary,
-                  x.application_moves_data, x.allow_unowned_range, x.force, x.operation, x.replication_factor,
-                  x.timeout, x.wait, x.preferred)
-KOMMANDER_INSPECT(change_result, x.code, x.operation, x.partition, x.current, x.phase, x.reason)
-KOMMANDER_INSPECT(get_membership)
-KOMMANDER_INSPECT(membership, x.self, x.roster, x.suspects, x.dead)
-KOMMANDER_INSPECT(change_membership, x.what, x.node, x.expected, x.timeout)
-KOMMANDER_INSPECT(membership_result, x.code, x.version, x.reason)
-KOMMANDER_INSPECT(join)
-KOMMANDER_INSPECT(stop)
-KOMMANDER_INSPECT(operation_result, x.code, x.reason)
-KOMMANDER_INSPECT(get_status, x.partitions, x.node, x.leading)
-KOMMANDER_INSPECT(get_partition_status, x.partition)
-KOMMANDER_INSPECT(get_settings)
-KOMMANDER_INSPECT(setting_value, x.name, x.value)
-KOMMANDER_INSPECT(node_settings, x.settings)
-KOMMANDER_INSPECT(get_metrics)
-KOMMANDER_INSPECT(node_metrics, x.text)
-KOMMANDER_INSPECT(any_actor, x.pointer)
-KOMMANDER_INSPECT(retain, x.partition, x.index, x.owner)
-KOMMANDER_INSPECT(release, x.partition, x.owner)
-KOMMANDER_INSPECT(peer_status, x.peer, x.match, x.next, x.recently_active, x.silent_for, x.lag, x.state, x.snapshot,
-                  x.snapshot_bytes)
-KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.wal_queue_entries, x.wal_queue_bytes,
-                  x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99, x.disk_stalled,
-                  x.machine_stalled)
-KOMMANDER_INSPECT(partition_status, x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds, x.last, x.commit,
-                  x.applied, x.waiting_proposals, x.pending_tickets, x.sessions, x.checkpoint, x.ready, x.restored,
-                  x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure)
-KOMMANDER_INSPECT(node_status, x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
-                  x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance)
+KOMMANDER_INSPECTED(propose)
+KOMMANDER_INSPECTED(batch_entry)
+KOMMANDER_INSPECTED(propose_batch)
+KOMMANDER_INSPECTED(propose_batch_result)
+KOMMANDER_INSPECTED(commit_proposal)
+KOMMANDER_INSPECTED(rollback_proposal)
+KOMMANDER_INSPECTED(checkpoint)
+KOMMANDER_INSPECTED(query)
+KOMMANDER_INSPECTED(query_result)
+KOMMANDER_INSPECTED(get_pending_tickets)
+KOMMANDER_INSPECTED(pending_ticket)
+KOMMANDER_INSPECTED(pending_tickets)
+KOMMANDER_INSPECTED(propose_result)
+KOMMANDER_INSPECTED(wait_for_leader)
+KOMMANDER_INSPECTED(get_leader)
+KOMMANDER_INSPECTED(is_leader)
+KOMMANDER_INSPECTED(leader_result)
+KOMMANDER_INSPECTED(transfer_leadership)
+KOMMANDER_INSPECTED(step_down)
+KOMMANDER_INSPECTED(read_barrier)
+KOMMANDER_INSPECTED(read_result)
+KOMMANDER_INSPECTED(get_partition_map)
+KOMMANDER_INSPECTED(hash_range)
+KOMMANDER_INSPECTED(partition_placement)
+KOMMANDER_INSPECTED(leader_preference)
+KOMMANDER_INSPECTED(partition_info)
+KOMMANDER_INSPECTED(operation_info)
+KOMMANDER_INSPECTED(member_info)
+KOMMANDER_INSPECTED(cluster_roster)
+KOMMANDER_INSPECTED(partition_map)
+KOMMANDER_INSPECTED(change_partitions)
+KOMMANDER_INSPECTED(change_result)
+KOMMANDER_INSPECTED(get_membership)
+KOMMANDER_INSPECTED(membership)
+KOMMANDER_INSPECTED(change_membership)
+KOMMANDER_INSPECTED(membership_result)
+KOMMANDER_INSPECTED(join)
+KOMMANDER_INSPECTED(stop)
+KOMMANDER_INSPECTED(operation_result)
+KOMMANDER_INSPECTED(get_status)
+KOMMANDER_INSPECTED(get_partition_status)
+KOMMANDER_INSPECTED(get_settings)
+KOMMANDER_INSPECTED(setting_value)
+KOMMANDER_INSPECTED(node_settings)
+KOMMANDER_INSPECTED(get_metrics)
+KOMMANDER_INSPECTED(node_metrics)
+KOMMANDER_INSPECTED(any_actor)
+KOMMANDER_INSPECTED(retain)
+KOMMANDER_INSPECTED(release)
+KOMMANDER_INSPECTED(peer_status)
+KOMMANDER_INSPECTED(partition_load)
+KOMMANDER_INSPECTED(partition_status)
+KOMMANDER_INSPECTED(node_status)
 
 } // namespace kommander
 

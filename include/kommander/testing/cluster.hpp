@@ -152,11 +152,15 @@ public:
   /// Sends a request to an actor without waiting.
   template <class Answer, class Handle, class Request>
   pending_ptr<Answer> ask(const Handle& to, Request request) {
+    static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
     auto answer = std::make_shared<pending<Answer>>();
-    do_later([=](caf::event_based_actor* self) mutable {
-      self->request(to, caf::infinite, std::move(request))
-        .then([=](Answer& x) { answer->value = std::move(x); }, [=](caf::error& x) { answer->error = std::move(x); });
-    });
+    send_later(caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(std::move(request)),
+               [answer](cafx::message_content* received, const caf::error& why) {
+                 if (received != nullptr)
+                   answer->value = cafx::take<Answer>(*received);
+                 if (!answer->value)
+                   answer->error = received != nullptr ? caf::make_error(caf::sec::unexpected_response) : why;
+               });
     return answer;
   }
 
@@ -221,7 +225,7 @@ private:
 
   [[nodiscard]] const slot& slot_of(std::size_t number) const;
   [[nodiscard]] slot& slot_of(std::size_t number);
-  void do_later(std::function<void(caf::event_based_actor*)> what);
+  void send_later(caf::strong_actor_ptr receiver, caf::message request, detail::answer_handler answered);
   void read_map();
   [[nodiscard]] bool has_left(std::size_t number) const;
   [[nodiscard]] std::string numbers_up() const;

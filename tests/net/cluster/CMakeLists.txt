@@ -1,5 +1,5 @@
 add_library(net_cluster OBJECT raft_cluster.cpp ../certificates.cpp ../../process/harness/child.cpp)
-target_link_libraries(net_cluster PRIVATE kommander_flags PUBLIC kommander OpenSSL::SSL)
+target_link_libraries(net_cluster PRIVATE kommander_flags PUBLIC kommander OpenSSL::SSL spdlog::spdlog)
 target_include_directories(net_cluster PUBLIC "${PROJECT_SOURCE_DIR}")
 target_precompile_headers(net_cluster REUSE_FROM kommander_precompiled)
 

@@ -42,11 +42,8 @@ struct outsider {
     auto found = connect(system, nodes.client_address(1), patience, {security, raft_cluster::cluster_id(), {}});
     if (!found)
       return false;
-    auto answered = false;
-    caf::scoped_actor self{system};
-    self->request(*found, caf::infinite, get_status{})
-      .receive([&](const node_status& x) { answered = x.self.id == node_1; }, [](const caf::error&) {});
-    return answered;
+    auto seen = call(*found, get_status{});
+    return seen && seen->self.id == node_1;
   }
 };
 

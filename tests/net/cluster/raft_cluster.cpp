@@ -109,11 +109,8 @@ std::string raft_cluster::start_all() {
 
 void raft_cluster::stop(std::uint64_t id) {
   auto& x = of(id);
-  if (x.handle) {
-    caf::scoped_actor self{*x.system};
-    self->request(x.handle, caf::infinite, kommander::stop{})
-      .receive([](const operation_result&) {}, [](const caf::error&) {});
-  }
+  if (x.handle)
+    call(x.handle, kommander::stop{});
   x.handle = raft_actor{};
   x.system = nullptr;
   x.config = nullptr;
@@ -133,15 +130,7 @@ bool raft_cluster::commit(std::size_t n) {
 }
 
 bool raft_cluster::commit_one(const propose& x) {
-  auto done = false;
-  for (auto& node : nodes_) {
-    if (!node.handle || done)
-      continue;
-    caf::scoped_actor self{*node.system};
-    self->request(node.handle, caf::infinite, x)
-      .receive([&](const propose_result& y) { done = y.code == status::success; }, [](const caf::error&) {});
-  }
-  return done;
+  return std::ranges::any_of(nodes_, [&](const auto& node) { return node.handle && call(node.handle, x); });
 }
 
 std::string raft_cluster::verdict() {
@@ -174,10 +163,9 @@ net::socket_counters& raft_cluster::counters(std::uint64_t id) {
 
 std::uint64_t raft_cluster::term(std::uint64_t id) {
   std::uint64_t term = 0;
-  caf::scoped_actor self{*of(id).system};
   eventually([&] { // the node may not have heard of the leader yet
-    self->request(of(id).handle, caf::infinite, get_leader{partition_id{1}})
-      .receive([&](const leader_result& x) { term = x.term.value(); }, [](const caf::error&) {});
+    auto found = call_unchecked(of(id).handle, get_leader{partition_id{1}});
+    term = found ? found->term.value() : 0;
     return term != 0;
   });
   return term;

@@ -24,14 +24,10 @@ client::~client() {
 
 template <class Answer, class Receiver, class Request>
 Answer client::ask(const Receiver& receiver, Request request, const std::string& what) {
-  caf::scoped_actor self{system_};
-  std::optional<Answer> result;
-  std::string why;
-  self->request(receiver, patience, std::move(request))
-    .receive([&](const Answer& x) { result = x; }, [&](const caf::error& x) { why = system_.render(x); });
-  if (!result)
-    throw test_failure{what + ": no answer (" + why + ")\n" + servers_.describe()};
-  return *std::move(result);
+  auto answer = call_unchecked<Receiver, Request, Answer>(receiver, std::move(request), patience);
+  if (!answer)
+    throw test_failure{what + ": no answer (" + answer.error().message + ")\n" + servers_.describe()};
+  return *std::move(answer);
 }
 
 void client::run(const load_plan& plan) {

@@ -92,7 +92,7 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
                                   "--raft-nodename=" + name_of(node),
                                   "--client-port=" + std::to_string(nodes_[node].client_port),
                                   "--cluster-id=" + options_.cluster_id,
-                                  "--wal-adapter=rocksdb",
+                                  "--wal-adapter=" + options_.wal_adapter,
                                   "--wal-path=" + nodes_[node].wal_path,
                                   "--heartbeat-interval=" + text(options_.heartbeat),
                                   "--check-leader-interval=" + text(options_.heartbeat / 2),

@@ -32,9 +32,10 @@ struct cluster_options {
   kommander::client_security clients = {}; ///< Identity of the test's own client.
   std::vector<std::string> arguments = {}; ///< Additional arguments for all nodes.
   const network* net = nullptr;            ///< Network with a place for each node. Null: all nodes are on loopback.
+  std::string wal_adapter = "auto";        ///< As `--wal-adapter`.
 };
 
-/// Node 0 is called "n1", node 1 "n2", and so on. The logs are in RocksDB, with sync.
+/// Node 0 is called "n1", node 1 "n2", and so on. The logs are on disk, with sync.
 class cluster {
 public:
   explicit cluster(cluster_options options = {});

@@ -71,10 +71,11 @@ private:
   /// Returns the answer of the node. Unset: the result is unknown, and the connection is not used again.
   template <class Answer, class Request>
   std::optional<Answer> ask(std::size_t node, const raft_actor& receiver, Request request) {
-    std::optional<Answer> result;
-    self_->request(receiver, answer_timeout, std::move(request))
-      .receive([&](const Answer& x) { result = x; }, [&](const caf::error&) { handles_[node] = raft_actor{}; });
-    return result;
+    auto answer = call_unchecked(receiver, std::move(request), answer_timeout);
+    if (answer)
+      return *std::move(answer);
+    handles_[node] = raft_actor{};
+    return std::nullopt;
   }
 
   void put() {

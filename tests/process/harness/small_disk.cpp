@@ -30,7 +30,7 @@ std::string small_disk::mount() {
     return failed("unshare");
   if (::mount("none", "/", nullptr, MS_REC | MS_PRIVATE, nullptr) != 0)
     return failed("making mounts private");
-  if (::mount("kommander", path_.c_str(), "tmpfs", 0, "size=48m,mode=0700") != 0)
+  if (::mount("kommander", path_.c_str(), "tmpfs", 0, "size=100m,mode=0700") != 0)
     return failed("mount");
   return {};
 }

@@ -5,8 +5,8 @@
 
 namespace process_test {
 
-/// Small file system in memory, visible to this process and its children. It ends with the process. The thread that
-/// starts the children must create it. Needs the right to mount.
+/// File system of 100 MB in memory, with room for one file of a segment log. It is visible to this process and its
+/// children, and ends with the process. The thread that starts the children must create it. Needs the right to mount.
 class small_disk {
 public:
   small_disk();

@@ -1,0 +1,110 @@
+#include "kommander/call.hpp"
+
+#include <future>
+#include <memory>
+#include <utility>
+
+namespace kommander::detail {
+
+namespace {
+
+/// True while the thread handles an event for `listen`. A blocked thread of CAF could stop all actors.
+thread_local bool handles_event = false;
+
+struct event_scope {
+  event_scope() {
+    handles_event = true;
+  }
+
+  ~event_scope() {
+    handles_event = false;
+  }
+};
+
+/// Accepts every answer.
+class any_answer : public caf::detail::behavior_impl {
+public:
+  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {
+    // nop
+  }
+
+  caf::match_case::result invoke(caf::detail::invoke_result_visitor& result, caf::type_erased_tuple& content) override {
+    if (content.match_elements<caf::error>())
+      answered_(nullptr, content.get_as<caf::error>(0));
+    else
+      answered_(&content, {});
+    result(caf::unit); // otherwise CAF calls this again, with an error
+    return caf::match_case::match;
+  }
+
+private:
+  answer_handler answered_;
+};
+
+} // namespace
+
+void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
+                  answer_handler answered, std::chrono::milliseconds limit) {
+  auto id = self.new_request_id(caf::message_priority::normal);
+  self.add_multiplexed_response_handler(
+    id.response_id(), caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}});
+  if (receiver)
+    receiver->enqueue(caf::make_mailbox_element(self.ctrl(), id, {}, std::move(request)), self.context());
+  else
+    self.eq_impl(id.response_id(), self.ctrl(), self.context(), caf::make_error(caf::sec::request_receiver_down));
+  if (limit.count() > 0)
+    self.request_response_timeout(caf::duration{limit}, id);
+}
+
+failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,
+                      std::function<void(cafx::message_content&)> answered) {
+  if (handles_event)
+    return {status::invalid_argument, "`call` would block a thread of CAF in a handler of events: "
+                                      "use `ask` in an actor, or call from another thread"};
+  auto lost = failure_of(caf::make_error(caf::sec::request_receiver_down));
+  if (!receiver)
+    return lost;
+  auto ended = std::make_shared<std::promise<failure>>();
+  auto waiting = ended->get_future();
+  receiver->home_system->spawn([=, to = std::move(ended)](caf::event_based_actor* self) {
+    cafx::use_library_handlers(self);
+    auto end = [self, to](failure why) {
+      to->set_value(std::move(why));
+      self->quit();
+    };
+    self->monitor(receiver);
+    self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF does not answer lost requests
+    auto take = [end, answered](cafx::message_content* answer, const caf::error& why) {
+      if (answer != nullptr)
+        answered(*answer);
+      end(answer != nullptr ? failure{status::success, {}} : failure_of(why));
+    };
+    send_request(*self, receiver, request, take, limit);
+  });
+  try {
+    return waiting.get();
+  } catch (const std::future_error&) { // the actor system ends
+    return lost;
+  }
+}
+
+event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
+                              std::function<void(const void*)> handler) {
+  auto on = [&wanted, handler = std::move(handler)]<class Event>(const Event& event) {
+    if (typeid(Event) != wanted)
+      return;
+    event_scope scope;
+    handler(&event);
+  };
+  return system.spawn([on](event_listener::pointer self) -> event_listener::behavior_type {
+    cafx::use_library_handlers(self);
+    return {
+      [on](const restore_started& event) { on(event); },       [on](const restore_finished& event) { on(event); },
+      [on](const replication_error& event) { on(event); },     [on](const leader_changed& event) { on(event); },
+      [on](const partition_failed& event) { on(event); },      [on](const disk_stalled& event) { on(event); },
+      [on](const partition_map_changed& event) { on(event); }, [on](const join_progress& event) { on(event); },
+    };
+  });
+}
+
+} // namespace kommander::detail
