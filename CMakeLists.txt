@@ -20,6 +20,14 @@ include(cmake/speed.cmake)
 include(cmake/folder.cmake)
 include(GNUInstallDirs)
 find_package(CAF 0.17.6 REQUIRED COMPONENTS core io OPTIONAL_COMPONENTS test)
+# Endings of the files that exist once for each generation of CAF, and for each version of its wire protocol.
+if(CAF_VERSION VERSION_LESS 1)
+  set(kommander_caf v0_17)
+  set(kommander_basp v3)
+else()
+  set(kommander_caf v1)
+  set(kommander_basp v8)
+endif()
 find_package(CppHttplib 0.11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
@@ -42,6 +50,11 @@ target_compile_options(kommander_flags INTERFACE -fPIC -fno-semantic-interpositi
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kommander_flags INTERFACE -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds
                          -Wno-maybe-uninitialized -Wno-subobject-linkage)
+  # GCC collects its garbage only above 512 MiB.
+  target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
+endif()
+if(kommander_caf STREQUAL "v1") # `send`, `request` and `monitor` are the spellings that both generations have
+  target_compile_options(kommander_flags INTERFACE -Wno-deprecated-declarations)
 endif()
 if(KOMMANDER_SANITIZE)
   target_compile_options(kommander_flags INTERFACE -fsanitize=address,undefined -fno-sanitize=null
@@ -56,12 +69,7 @@ if(mimalloc_FOUND AND NOT KOMMANDER_SANITIZE)
   target_link_libraries(kommander_allocator INTERFACE -Wl,--no-as-needed mimalloc -Wl,--as-needed)
 endif()
 
-# CAF's headers cost two seconds in each file: compiled once, for actors, tests and examples. The cores do without them.
-# Only system headers in angle brackets: a header of our own brings an absolute path in, and ccache then finds nothing.
-add_library(kommander_precompiled OBJECT cmake/precompiled.cpp)
-target_link_libraries(kommander_precompiled PRIVATE kommander_flags CAF::core CAF::io)
-target_precompile_headers(kommander_precompiled PRIVATE <caf/all.hpp> <caf/io/all.hpp> <map> <optional> <string> <variant>
-                          <vector>)
+include(cmake/precompiled.cmake)
 
 add_subdirectory(actors)
 add_subdirectory(wal)
@@ -75,7 +83,8 @@ target_link_libraries(kommander_core INTERFACE ${kommander_cores})
 # kommander_library(<target> [STATIC|SHARED]): the library that users link, from the objects above.
 function(kommander_library target)
   get_property(objects GLOBAL PROPERTY kommander_objects)
-  add_library(${target} ${ARGN} ${objects})
+  get_property(cold_objects GLOBAL PROPERTY kommander_cold_objects) # last: the linker takes the first copy of a template
+  add_library(${target} ${ARGN} ${objects} ${cold_objects})
   target_compile_features(${target} PUBLIC cxx_std_20)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME kommander EXPORT_NAME kommander
                         VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})

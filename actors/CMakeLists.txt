@@ -6,7 +6,8 @@ kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
         common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(messages USES common
-  ACTORS messages/caf_compat.cpp messages/call.cpp messages/fields.cpp messages/messages.cpp)
+  ACTORS messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp messages/call.cpp messages/fields.cpp messages/messages.cpp
+         messages/turn.cpp)
 kommander_folder(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
@@ -18,7 +19,7 @@ kommander_folder(replicated USES raft
         replicated/operation_steps.cpp replicated/ownership.cpp replicated/placement_steps.cpp
         replicated/replica_choice.cpp replicated/replicated_state.cpp replicated/restored_part.cpp replicated/roster_steps.cpp
         replicated/session_table.cpp replicated/ticket_table.cpp)
-kommander_folder(swim USES common
+kommander_folder(swim USES common COLD
   CORES swim/gossip_queue.cpp swim/liveness.cpp swim/member_list.cpp swim/suspicion.cpp swim/swim_core.cpp
         swim/swim_core_probes.cpp swim/swim_message.cpp
   ACTORS swim/swim_actor.cpp)
@@ -33,7 +34,7 @@ kommander_folder(partition USES peers swim wal_scheduler
          partition/actor/machine.cpp partition/actor/members.cpp partition/actor/output.cpp
          partition/actor/proposals.cpp partition/actor/requests.cpp partition/actor/quiescence.cpp
          partition/actor/snapshots.cpp)
-kommander_folder(coordinator USES partition
+kommander_folder(coordinator USES partition COLD
   CORES coordinator/balance_core.cpp coordinator/balance_planner.cpp coordinator/coordinator_core.cpp
         coordinator/eviction.cpp coordinator/founding_core.cpp coordinator/join_tracker.cpp coordinator/own_membership.cpp
         coordinator/roster_manager.cpp coordinator/placement_core.cpp coordinator/placement_planner.cpp
@@ -43,14 +44,16 @@ kommander_folder(client USES common
   ACTORS client/client_actor.cpp)
 kommander_folder(node USES coordinator client
   CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/majority_watch.cpp
-  ACTORS node/copy_offline.cpp node/node_identity.cpp node/node_log.cpp node/partition_settings.cpp node/forwarder_actor.cpp node/raft_actor.cpp node/recover_offline.cpp node/setup.cpp
-         node/spawn_raft.cpp node/status_feed_actor.cpp node/actor/hosting.cpp node/actor/leaders.cpp
-         node/actor/members.cpp node/actor/requests.cpp node/actor/status.cpp node/metrics_text.cpp
-         node/status_encoding.cpp)
-kommander_folder(backup USES node
+  ACTORS node/actor/requests.cpp node/forwarder_actor.cpp node/node_identity.cpp)
+kommander_folder(node_control USES node COLD
+  ACTORS node/copy_offline.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp node/recover_offline.cpp
+         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/actor/hosting.cpp node/actor/leaders.cpp
+         node/actor/members.cpp node/actor/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
+kommander_folder(backup USES node COLD
   ACTORS backup/backup_files.cpp backup/backup_folder.cpp backup/restore_offline.cpp)
 target_link_libraries(kommander_backup PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(keyed_state USES common
   ACTORS keyed_state/keyed_state_actor.cpp keyed_state/pair_list.cpp keyed_state/state_file.cpp)
-kommander_folder(cluster_for_tests USES node FOR_TESTS
-  ACTORS testing/cluster.cpp testing/machine_conformance.cpp)
+kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
+  ACTORS testing/cluster.cpp testing/machine_conformance.cpp testing/virtual_scheduler.cpp
+         testing/virtual_time_${kommander_caf}.cpp)

@@ -1,6 +1,18 @@
-# Finds CAF 0.17, which ships no CMake package (neither Debian's nor upstream's).
-# Defines the targets CAF::core, CAF::io and CAF::test (headers only), and CAF_VERSION.
+# Finds CAF. CAF 1.x has a CMake package of its own; for CAF 0.17, this module looks for headers and libraries.
+# Defines the targets CAF::core, CAF::io and CAF::test, and CAF_VERSION. CAF_ROOT names the folder of an installation.
 #   find_package(CAF 0.17.6 REQUIRED COMPONENTS core io test)
+include(FindPackageHandleStandardArgs)
+find_package(CAF CONFIG QUIET)
+if(CAF_FOUND)
+  foreach(_caf_part IN LISTS CAF_FIND_COMPONENTS)
+    if(TARGET CAF::${_caf_part})
+      set(CAF_${_caf_part}_FOUND TRUE)
+    endif()
+  endforeach()
+  find_package_handle_standard_args(CAF REQUIRED_VARS CAF_DIR VERSION_VAR CAF_VERSION HANDLE_COMPONENTS)
+  return()
+endif()
+
 find_path(CAF_INCLUDE_DIR NAMES caf/all.hpp HINTS ${CAF_ROOT} ENV CAF_ROOT PATH_SUFFIXES include)
 if(CAF_INCLUDE_DIR AND EXISTS "${CAF_INCLUDE_DIR}/caf/config.hpp")
   file(STRINGS "${CAF_INCLUDE_DIR}/caf/config.hpp" _caf_version_line REGEX "#define CAF_VERSION [0-9]+")
@@ -42,7 +54,6 @@ foreach(_caf_part IN LISTS CAF_FIND_COMPONENTS)
   endif()
 endforeach()
 
-include(FindPackageHandleStandardArgs)
 find_package_handle_standard_args(CAF REQUIRED_VARS CAF_INCLUDE_DIR CAF_core_LIBRARY
                                   VERSION_VAR CAF_VERSION HANDLE_COMPONENTS)
 mark_as_advanced(CAF_INCLUDE_DIR)

@@ -1,24 +1,28 @@
 # Each example sees what a user sees: the library and its public headers.
-# kommander_example(<program> <source>... [LINK <target>...])
+# kommander_example(<program> <source>... [COLD] [LINK <target>...])
 function(kommander_example name)
-  cmake_parse_arguments(PARSE_ARGV 1 example "" "" "LINK")
+  cmake_parse_arguments(PARSE_ARGV 1 example "COLD" "" "LINK")
   add_executable(${name} ${example_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE kommander_flags kommander::kommander ${example_LINK})
   target_compile_definitions(${name} PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
-  target_precompile_headers(${name} REUSE_FROM kommander_precompiled)
-  kommander_compile_together(${name} MOST 8)
+  if(example_COLD)
+    kommander_compile_as(${name} actor COLD)
+  else()
+    kommander_compile_as(${name} actor)
+  endif()
+  kommander_compile_together(${name} MOST 20)
 endfunction()
 
-kommander_example(hello hello.cpp LINK kommander::testing)
+kommander_example(hello hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
 add_library(kommander_kv STATIC kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
 target_link_libraries(kommander_kv PRIVATE kommander_flags PUBLIC kommander::kommander RocksDB::rocksdb-shared)
-target_precompile_headers(kommander_kv REUSE_FROM kommander_precompiled)
+kommander_compile_as(kommander_kv actor)
 kommander_compile_together(kommander_kv)
-kommander_example(kv kv/main.cpp LINK kommander_allocator kommander_kv kommander::testing)
+kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
 
-kommander_example(replicate replicate.cpp LINK CLI11::CLI11)
+kommander_example(replicate replicate.cpp COLD LINK CLI11::CLI11)
 kommander_example(kommander-server server/main.cpp server/declarations.cpp server/options.cpp server/ledger.cpp server/log_file.cpp
                   server/service.cpp LINK kommander_allocator kommander_kv CLI11::CLI11 spdlog::spdlog xxHash::xxhash)
 # With libsystemd, the server tells systemd when it is ready.
@@ -26,11 +30,11 @@ find_path(systemd_INCLUDE_DIR systemd/sd-daemon.h)
 find_library(systemd_LIBRARY systemd)
 mark_as_advanced(systemd_INCLUDE_DIR systemd_LIBRARY)
 if(systemd_INCLUDE_DIR AND systemd_LIBRARY)
-  set_source_files_properties(server/service.cpp PROPERTIES COMPILE_DEFINITIONS KOMMANDER_SYSTEMD=1)
+  target_compile_definitions(kommander-server PRIVATE KOMMANDER_SYSTEMD=1)
   target_include_directories(kommander-server SYSTEM PRIVATE "${systemd_INCLUDE_DIR}")
   target_link_libraries(kommander-server PRIVATE "${systemd_LIBRARY}")
 endif()
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
                   ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp
+                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp COLD
                   LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)

@@ -47,14 +47,14 @@ struct finished {
 
 struct pulse {};
 
-using driver_actor = caf::typed_actor<caf::reacts_to<input_lines>, caf::reacts_to<pulse>>;
+using driver_actor = cafx::typed<void(input_lines), void(pulse)>;
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(input_lines)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(want_lines)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(finished)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(pulse)
+KOMMANDER_LOCAL_MESSAGE(1000, input_lines)
+KOMMANDER_LOCAL_MESSAGE(1001, want_lines)
+KOMMANDER_LOCAL_MESSAGE(1002, finished)
+KOMMANDER_LOCAL_MESSAGE(1003, pulse)
 
 namespace {
 

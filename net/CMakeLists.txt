@@ -8,11 +8,13 @@ kommander_folder(net USES security
   ACTORS codec/frame.cpp codec/message_codec.cpp link/outbox.cpp link/session.cpp
          middleman/doorman.cpp middleman/gateway.cpp middleman/handshake_gate.cpp middleman/inquiry_actor.cpp
          middleman/packet_filter.cpp middleman/peer_link_actor.cpp middleman/port.cpp middleman/scribe.cpp
-         middleman/socket.cpp middleman/system_module.cpp middleman/transport.cpp
-         discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
+         middleman/socket.cpp middleman/system_module.cpp middleman/system_module_${kommander_caf}.cpp
+         middleman/basp_${kommander_basp}.cpp middleman/transport.cpp)
+kommander_folder(discovery USES net COLD
+  ACTORS discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
          discovery/worker.cpp client/connect.cpp client/find_listening.cpp)
-kommander_folder(http USES security
+kommander_folder(http USES security COLD
   ACTORS http/access.cpp http/changing.cpp http/cluster_view.cpp http/connection.cpp http/copying.cpp http/event_streams.cpp
          http/node_access.cpp http/open_port.cpp http/page.cpp http/problem.cpp http/reading.cpp http/request_head.cpp
          http/routes.cpp http/server.cpp http/values.cpp)
@@ -22,5 +24,5 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/page.html)
 file(READ http/page.html page)
 file(CONFIGURE OUTPUT http_page.inc CONTENT "R\"page(@page@)page\"" @ONLY)
 target_include_directories(kommander_http PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
-kommander_folder(in_process USES net FOR_TESTS
+kommander_folder(in_process USES net FOR_TESTS COLD
   ACTORS in_process/link_actor.cpp in_process/network.cpp)

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include <spdlog/spdlog.h>
+#include "actors/common/log.hpp"
 
 namespace kommander::net {
 

@@ -6,20 +6,21 @@ endif()
 
 # main and the non-inline part of caf-test, compiled once for all suites.
 add_library(kommander_test_main OBJECT main.cpp)
-target_link_libraries(kommander_test_main PRIVATE kommander_flags PUBLIC CAF::test CAF::io)
+target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 
-# kommander_suite(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [ALONE])
+# kommander_suite(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [ALONE] [OPTIMIZED])
 # Builds test-<name> and registers it with CTest as <name>. CAF exits 0 when a suite's name matches nothing, hence the
 # expression that fails a run without tests. What a suite runs besides itself becomes a dependency of test-<name>, so
 # that `sh tests/run.sh <name>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other suites do
 # without, because ccache cannot share a file whose compilation names the checkout.
+# The code of a suite is compiled without optimization, unless it says OPTIMIZED. The library is always optimized.
 # LINK decides how run.sh treats a suite:
 #   core    links the cores, not the actors: runs beside others, and under sanitizers in every CI run
 #   alone   links the actors or the process harness, or says ALONE: waits for real time, so it gets the whole machine.
 #           A folder of suites in virtual time sets `kommander_virtual_time`; there, only ALONE counts
 #   shared  the rest: runs beside others
 function(kommander_suite name)
-  cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;ALONE" "TIMEOUT" "SOURCES;LINK")
+  cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;ALONE;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
   if(NOT suite_LINK)
     set(suite_LINK kommander)
   endif()
@@ -35,7 +36,13 @@ function(kommander_suite name)
   if(suite_READS_CHECKOUT)
     target_compile_definitions(test-${name} PRIVATE KOMMANDER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   endif()
-  target_precompile_headers(test-${name} REUSE_FROM kommander_precompiled)
+  if(suite_OPTIMIZED)
+    kommander_compile_as(test-${name} actor COLD)
+  elseif("kommander" IN_LIST suite_LINK)
+    kommander_compile_as(test-${name} actor_test)
+  else()
+    kommander_compile_as(test-${name} core_test)
+  endif()
   add_test(NAME ${name} COMMAND test-${name} -n -v 4 -r ${suite_TIMEOUT})
   math(EXPR ctest_timeout "${suite_TIMEOUT} * 2")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")

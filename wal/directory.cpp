@@ -1,7 +1,6 @@
 #include "wal/directory.hpp"
 
 #include <fcntl.h>
-#include <spdlog/spdlog.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,6 +9,7 @@
 #include <cstring>
 #include <filesystem>
 
+#include "actors/common/log.hpp"
 #include "kommander/detail/descriptors.hpp"
 #include "kommander/detail/library_logger.hpp"
 

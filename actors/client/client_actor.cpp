@@ -6,8 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include <spdlog/spdlog.h>
-
 #include "actors/client/client_core.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
@@ -34,17 +32,17 @@ struct connect_outcome {
   raft_actor handle; ///< Invalid after a failure.
 };
 
-using client_base = client_actor::extend<caf::reacts_to<client_tick>, caf::reacts_to<connect_again>>;
+using client_base = cafx::extended<client_actor, void(client_tick), void(connect_again)>;
 using connector_actor = cafx::typed<connect_outcome(connect_now)>;
 
 } // namespace
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::connect_again)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::connect_now)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::connect_outcome)
+KOMMANDER_LOCAL_MESSAGE(20'270, kommander::client_tick)
+KOMMANDER_LOCAL_MESSAGE(20'271, kommander::connect_again)
+KOMMANDER_LOCAL_MESSAGE(20'272, kommander::connect_now)
+KOMMANDER_LOCAL_MESSAGE(20'273, kommander::connect_outcome)
 
 namespace kommander {
 
@@ -247,7 +245,7 @@ private:
     if (found == nodes_.end())
       return;
     auto& [id, node] = *found;
-    log_->info("node {} is disconnected: {}", id.value(), system().render(down.reason));
+    log_->info("node {} is disconnected: {}", id.value(), cafx::describe(system(), down.reason));
     node.handle = raft_actor{};
     core_.tick(now());
     core_.disconnected(id);
@@ -356,7 +354,7 @@ private:
           on_answer(order, verdict);
         },
         [=, this](const caf::error& why) {
-          on_answer(order, {status::replication_failed, {}, "a node did not answer: " + system().render(why)});
+          on_answer(order, {status::replication_failed, {}, "a node did not answer: " + cafx::describe(system(), why)});
         });
   }
 

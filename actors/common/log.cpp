@@ -7,9 +7,12 @@
 
 #include <spdlog/formatter.h>
 #include <spdlog/sinks/sink.h>
-#include <spdlog/spdlog.h>
 
 #include "kommander/detail/library_logger.hpp"
+
+#if FMT_VERSION / 10000 == 9
+template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
+#endif
 
 namespace kommander {
 

@@ -8,9 +8,12 @@
 #include <string>
 #include <string_view>
 
-namespace spdlog {
-class logger;
-}
+#include <spdlog/spdlog.h>
+
+// With fmt 9, each file that logs would compile the whole formatter. log.cpp compiles it once.
+#if FMT_VERSION / 10000 == 9
+extern template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
+#endif
 
 namespace kommander {
 

@@ -47,6 +47,6 @@ coordinator_actor spawn_coordinator(caf::actor_system& system, coordinator_parts
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::system_leadership)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::coordinator_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::move_alarm)
+KOMMANDER_LOCAL_MESSAGE(20'280, kommander::system_leadership)
+KOMMANDER_LOCAL_MESSAGE(20'281, kommander::coordinator_tick)
+KOMMANDER_LOCAL_MESSAGE(20'282, kommander::move_alarm)

@@ -34,6 +34,6 @@ founding_actor spawn_founding(caf::actor_system& system, founding_parts parts);
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::cluster_found)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::founding_reply)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::founding_tick)
+KOMMANDER_LOCAL_MESSAGE(20'290, kommander::cluster_found)
+KOMMANDER_LOCAL_MESSAGE(20'291, kommander::founding_reply)
+KOMMANDER_LOCAL_MESSAGE(20'292, kommander::founding_tick)

@@ -52,7 +52,7 @@ member_actor spawn_member(caf::actor_system& system, member_parts parts);
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::system_leader_known)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::await_voter)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::join_hindered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::member_tick)
+KOMMANDER_LOCAL_MESSAGE(20'300, kommander::system_leader_known)
+KOMMANDER_LOCAL_MESSAGE(20'301, kommander::await_voter)
+KOMMANDER_LOCAL_MESSAGE(20'302, kommander::join_hindered)
+KOMMANDER_LOCAL_MESSAGE(20'303, kommander::member_tick)

@@ -3,8 +3,6 @@
 #include <map>
 #include <variant>
 
-#include <spdlog/spdlog.h>
-
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "actors/peers/call_table.hpp"

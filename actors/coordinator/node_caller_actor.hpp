@@ -114,10 +114,10 @@ node_caller_actor spawn_node_caller(caf::actor_system& system, node_caller_parts
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::caller_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::contact_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::load_question)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::status_question)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::founding_call)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::replacement_question)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::replacement_permission)
+KOMMANDER_LOCAL_MESSAGE(20'310, kommander::caller_tick)
+KOMMANDER_LOCAL_MESSAGE(20'311, kommander::contact_request)
+KOMMANDER_LOCAL_MESSAGE(20'312, kommander::load_question)
+KOMMANDER_LOCAL_MESSAGE(20'313, kommander::status_question)
+KOMMANDER_LOCAL_MESSAGE(20'314, kommander::founding_call)
+KOMMANDER_LOCAL_MESSAGE(20'315, kommander::replacement_question)
+KOMMANDER_LOCAL_MESSAGE(20'316, kommander::replacement_permission)

@@ -3,39 +3,41 @@
 #include <algorithm>
 #include <thread>
 
-#include <spdlog/spdlog.h>
-
 #include "actors/common/log.hpp"
-#include "kommander/state_machine.hpp"
+#include "actors/messages/caf_generation.hpp"
 
 namespace kommander::cafx {
 
-void apply_recommended_settings(caf::actor_system_config& config) {
+void set_number(caf::actor_system_config& config, std::string_view name, std::size_t value) {
+  caf::put(config.content, std::string{setting_prefix}.append(name), value);
+}
+
+void prepare(caf::actor_system_config& config) {
   // Work stealing polls: it burns up to 40 % of a core for a single timer. Without a limit of throughput, an actor that
   // always has a next message starves all others of its thread.
-  auto threads = std::max<std::size_t>(2, std::thread::hardware_concurrency());
-  config.set("scheduler.policy", caf::atom("sharing"))
-    .set("scheduler.max-threads", threads)
-    .set("scheduler.max-throughput", std::size_t{50});
+  prepare_generation(config);
+  set_number(config, "scheduler.max-threads", std::max<std::size_t>(2, std::thread::hardware_concurrency()));
+  set_number(config, "scheduler.max-throughput", 50);
 }
 
-/// An empty message stands for a request that a client may not send. Clients must not fill the log.
-void log_unexpected_message(const caf::scheduled_actor& self, const caf::message_view& message) {
-  auto content = const_cast<caf::message_view&>(message).copy_content_to_message();
-  if (content.empty())
-    return;
-  component_logger("actors")->warn("{} (actor {}): unexpected message {}", self.name(), self.id(),
-                                   caf::to_string(content));
+caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content) {
+  // An empty message stands for a request that a client may not send. Clients must not fill the log.
+  if (!content.empty())
+    component_logger("actors")->warn("{} (actor {}): unexpected message {}", self.name(), self.id(),
+                                     to_string(content));
+  return caf::make_error(caf::sec::unexpected_message);
 }
 
-void log_unhandled_down(caf::scheduled_actor& self, const caf::down_msg& down) {
-  component_logger("actors")->info("{} (actor {}): a monitored actor has ended: {}", self.name(), self.id(),
-                                   self.system().render(down.reason));
+std::string status_text(std::uint8_t code, const caf::message& reason) {
+  auto text = std::string{to_string(static_cast<status>(code))};
+  return reason.match_elements<std::string>() ? text + ": " + reason.get_as<std::string>(0) : text;
 }
 
-void log_unhandled_error(caf::scheduled_actor& self, const caf::error& reason) {
-  component_logger("actors")->error("{} (actor {}): error message: {}", self.name(), self.id(),
-                                    self.system().render(reason));
+void pass_answer(const answer_handler& answered, message_content& content) {
+  if (content.match_elements<caf::error>())
+    answered(nullptr, content.get_as<caf::error>(0));
+  else
+    answered(&content, {});
 }
 
 namespace {
@@ -50,20 +52,14 @@ std::string text_of(const std::exception_ptr& exception) {
   }
 }
 
-/// Returns an error that no handler returns by itself.
-caf::error exception_mark() {
-  return caf::make_error(caf::exit_reason::unhandled_exception);
-}
-
 } // namespace
 
 caf::error exception_answer(const std::exception_ptr& exception) {
-  auto mark = exception_mark();
-  return {mark.code(), mark.category(), caf::make_message(text_of(exception))};
+  return exception_error(text_of(exception));
 }
 
 std::optional<std::string> thrown_text(const caf::error& answer) {
-  auto is_thrown = answer && answer.compare(exception_mark()) == 0 && answer.context().match_elements<std::string>();
+  auto is_thrown = answer && answer.compare(exception_error({})) == 0 && answer.context().match_elements<std::string>();
   return is_thrown ? std::optional{answer.context().get_as<std::string>(0)} : std::nullopt;
 }
 
@@ -71,10 +67,30 @@ void log_thrown(const std::exception_ptr& exception) {
   component_logger("actors")->error("a state machine has thrown: {}", text_of(exception));
 }
 
-caf::error log_exception(const caf::scheduled_actor& self, const std::exception_ptr& exception) {
-  auto text = text_of(exception);
-  component_logger("actors")->critical("{} (actor {}) ends because of an exception: {}", self.name(), self.id(), text);
-  return caf::make_error(caf::sec::runtime_error, std::move(text));
+void use_library_handlers(caf::scheduled_actor* self) {
+  refuse_unexpected_messages(*self);
+  self->set_down_handler([](caf::scheduled_actor* me, caf::down_msg& down) {
+    component_logger("actors")->info("{} (actor {}): a monitored actor has ended: {}", me->name(), me->id(),
+                                     describe(me->system(), down.reason));
+  });
+  self->set_error_handler([](caf::scheduled_actor* me, caf::error& reason) {
+    component_logger("actors")->error("{} (actor {}): error message: {}", me->name(), me->id(),
+                                      describe(me->system(), reason));
+  });
+  self->set_exception_handler([](caf::scheduled_actor* me, std::exception_ptr& exception) -> caf::error {
+    auto text = text_of(exception);
+    component_logger("actors")->critical("{} (actor {}) ends because of an exception: {}", me->name(), me->id(), text);
+    return caf::make_error(caf::sec::runtime_error, std::move(text));
+  });
+}
+
+void clean_up_before_monitors(caf::scheduled_actor* self) {
+  self->set_exit_handler([](caf::scheduled_actor* me, caf::exit_msg& order) {
+    if (!order.reason)
+      return;
+    me->on_exit();
+    me->quit(std::move(order.reason));
+  });
 }
 
 } // namespace kommander::cafx

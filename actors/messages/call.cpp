@@ -21,39 +21,17 @@ struct event_scope {
   }
 };
 
-/// Accepts every answer.
-class any_answer : public caf::detail::behavior_impl {
-public:
-  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {
-    // nop
-  }
-
-  caf::match_case::result invoke(caf::detail::invoke_result_visitor& result, caf::type_erased_tuple& content) override {
-    if (content.match_elements<caf::error>())
-      answered_(nullptr, content.get_as<caf::error>(0));
-    else
-      answered_(&content, {});
-    result(caf::unit); // otherwise CAF calls this again, with an error
-    return caf::match_case::match;
-  }
-
-private:
-  answer_handler answered_;
-};
-
 } // namespace
 
 void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
-                  answer_handler answered, std::chrono::milliseconds limit) {
+                  cafx::answer_handler answered, std::chrono::milliseconds limit) {
   auto id = self.new_request_id(caf::message_priority::normal);
-  self.add_multiplexed_response_handler(
-    id.response_id(), caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}});
+  cafx::await_answer(self, id, std::move(answered), limit);
   if (receiver)
-    receiver->enqueue(caf::make_mailbox_element(self.ctrl(), id, {}, std::move(request)), self.context());
+    cafx::enqueue(receiver, self.ctrl(), std::move(request), self.context(), id);
   else
-    self.eq_impl(id.response_id(), self.ctrl(), self.context(), caf::make_error(caf::sec::request_receiver_down));
-  if (limit.count() > 0)
-    self.request_response_timeout(caf::duration{limit}, id);
+    cafx::enqueue(self.ctrl(), nullptr, caf::make_message(caf::make_error(caf::sec::request_receiver_down)),
+                  self.context(), id.response_id());
 }
 
 failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,

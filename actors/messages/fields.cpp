@@ -72,4 +72,8 @@ KOMMANDER_INSPECT(node_status, x.self, x.cluster_id, x.members, x.partitions, x.
                   x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
                   x.disconnected)
 
+void register_messages(caf::actor_system_config& config) {
+  cafx::add_types<caf::id_block::kommander_messages>(config);
+}
+
 } // namespace kommander

@@ -147,14 +147,8 @@ change_membership end_maintenance(node_id node, std::chrono::milliseconds timeou
   return result;
 }
 
-namespace {
-
-constexpr auto error_category = caf::atom("kommander");
-
-} // namespace
-
 caf::error error_of(const failure& why) {
-  return {static_cast<std::uint8_t>(why.code), error_category, caf::make_message(why.message)};
+  return cafx::status_error(why.code, why.message);
 }
 
 failure failure_of(const caf::error& why) {
@@ -164,7 +158,7 @@ failure failure_of(const caf::error& why) {
     return {status::unauthorized,
             "the node does not accept this request from this client: the setting client_rights of the "
             "node must be administration"};
-  if (why.category() != error_category)
+  if (!cafx::is_status_error(why))
     return {status::replication_failed, "the node does not run, or has ended"};
   const auto& reason = why.context();
   return {static_cast<status>(why.code()),
@@ -172,14 +166,7 @@ failure failure_of(const caf::error& why) {
 }
 
 proposal_outcome outcome(const caf::error& why) noexcept {
-  return why.category() == error_category ? outcome(static_cast<status>(why.code())) : proposal_outcome::unknown;
-}
-
-void cafx::add_error_texts(caf::actor_system_config& config) {
-  config.add_error_category(error_category, [](std::uint8_t code, caf::atom_value, const caf::message& reason) {
-    auto text = std::string{to_string(static_cast<status>(code))};
-    return reason.match_elements<std::string>() ? text + ": " + reason.get_as<std::string>(0) : text;
-  });
+  return cafx::is_status_error(why) ? outcome(static_cast<status>(why.code())) : proposal_outcome::unknown;
 }
 
 } // namespace kommander

@@ -25,7 +25,7 @@ struct leader_moved {
   partition_id partition;
 };
 
-using forwarder_actor = log_actor::extend<caf::reacts_to<forwarder_tick>, caf::reacts_to<leader_moved>>;
+using forwarder_actor = cafx::extended<log_actor, void(forwarder_tick), void(leader_moved)>;
 
 struct forwarder_parts {
   node_caller_actor caller;
@@ -43,5 +43,5 @@ forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::forwarder_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::leader_moved)
+KOMMANDER_LOCAL_MESSAGE(20'320, kommander::forwarder_tick)
+KOMMANDER_LOCAL_MESSAGE(20'321, kommander::leader_moved)

@@ -368,7 +368,7 @@ void node_impl::on_partition_down(partition_id id, const caf::error& reason) {
     return;
   publish_routes();
   if (leadership_.failure(id).empty())
-    on_partition_failed({id, "its actor has ended: " + system().render(reason)});
+    on_partition_failed({id, "its actor has ended: " + cafx::describe(system(), reason)});
   hosting_.ended(id);
   host();
 }
@@ -379,7 +379,7 @@ void node_impl::on_log_down(std::vector<Handle>& all, std::size_t index, const c
   all[index] = Handle{};
   if (phase_ != node_phase::running)
     return;
-  log_->critical("an actor of the log has ended: {}", system().render(reason));
+  log_->critical("an actor of the log has ended: {}", cafx::describe(system(), reason));
   for (const auto& [id, partition] : partitions_)
     if (id.value() % all.size() == index)
       send_exit(partition.actor, caf::make_error(caf::sec::runtime_error, "its access to the log has ended"));
@@ -396,7 +396,7 @@ void node_impl::on_link_down(const caf::down_msg& down) {
     return;
   if (phase_ == node_phase::running)
     log_->critical("the link to {} has ended: {}", parts_.links->short_name(found->first),
-                   system().render(down.reason));
+                   cafx::describe(system(), down.reason));
   links_.erase(found);
   publish_links();
 }
@@ -518,6 +518,7 @@ void node_impl::on_tick() {
     relieve_leaders();
     renew_start();
     refuse_late_joins();
+    publish_metrics();
     return answer_waits();
   }
   if (phase_ == node_phase::ended || now() < stop_deadline_)

@@ -36,10 +36,12 @@ struct contacts_found {
 using contacts_receiver = cafx::typed<void(contacts_found)>;
 
 /// Complete interface of a node's actor. Applications use `raft_actor`.
-using node_actor = raft_actor::extend_with<node_observer>::extend_with<wal_recover_client>::extend_with<
-  wal_drop_client>::extend_with<wal_metadata_client>::extend_with<swim_observer>::extend_with<liveness_source>::
-  extend_with<introduction_receiver>::extend_with<node_source>::extend_with<join_observer>::extend_with<
-    founding_observer>::extend_with<contacts_receiver>::extend_with<copy_source>::extend<caf::reacts_to<node_tick>>;
+using node_actor =
+  cafx::extended<raft_actor::extend_with<node_observer>::extend_with<wal_recover_client>::extend_with<wal_drop_client>::
+                   extend_with<wal_metadata_client>::extend_with<swim_observer>::extend_with<liveness_source>::
+                     extend_with<introduction_receiver>::extend_with<node_source>::extend_with<join_observer>::
+                       extend_with<founding_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
+                 void(node_tick)>;
 
 /// Parts of a node, with an open and checked log and an open port.
 struct node_parts {
@@ -76,5 +78,5 @@ node_actor spawn_node(caf::actor_system& system, node_parts parts);
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::get_liveness)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::contacts_found)
+KOMMANDER_LOCAL_MESSAGE(20'330, kommander::get_liveness)
+KOMMANDER_LOCAL_MESSAGE(20'331, kommander::contacts_found)

@@ -1,11 +1,8 @@
 // Makes a CAF configuration fit for nodes and clients: message types, scheduler, and an option for each setting.
 #include <algorithm>
-#include <iostream>
 #include <list>
 #include <span>
 #include <type_traits>
-
-#include <spdlog/spdlog.h>
 
 #include "actors/common/log.hpp"
 #include "actors/node/partition_settings.hpp"
@@ -18,6 +15,9 @@ namespace kommander {
 namespace {
 
 const std::string group_name = "kommander";
+
+/// Key of the configuration for the first wrong setting.
+constexpr const char* refusal_key = "kommander-refusal";
 
 /// The options of a configuration are protected, and a library has no configuration class of its own to derive.
 struct option_access : caf::actor_system_config {
@@ -63,7 +63,7 @@ bool assign(T& to, const setting_limits& limits, const caf::config_value& from) 
       return false;
     to = std::chrono::duration_cast<T>(*span);
   } else {
-    auto value = caf::get_if<std::conditional_t<std::is_same_v<T, std::optional<bool>>, bool, T>>(&from);
+    auto value = cafx::value_as<std::conditional_t<std::is_same_v<T, std::optional<bool>>, bool, T>>(from);
     if (!value)
       return false;
     to = *value;
@@ -75,14 +75,14 @@ bool assign(T& to, const setting_limits& limits, const caf::config_value& from) 
 ///
 /// CAF 0.17 ignores a value in a file if its type is wrong, and a name without an option. Therefore the options accept
 /// all values here, and the group stores the first error. It checks the names when the actor system starts.
-struct setting_group final : caf::thread_hook {
+struct setting_group final : cafx::start_hook {
   /// Target of an option.
   struct target {
     setting_group& group;
     const setting_info& setting;
     std::string name;
     setting_pointer member;
-    caf::config_option::meta_state meta;
+    cafx::option option;
     bool was_given = false; ///< True if CAF has stored a value, right or wrong.
 
     bool assign_value(const caf::config_value& value) {
@@ -95,38 +95,63 @@ struct setting_group final : caf::thread_hook {
     }
   };
 
+  caf::actor_system_config& config;
   caf::config_option_set& options;
   raft_config* raft;         ///< Null: there are no options, and only the node's name may be set.
   std::list<target> targets; ///< CAF has their addresses.
   std::string refused;       ///< First error. Empty: none.
+  cafx::option block;
+  std::string help; ///< Text before CAF's own help.
 
-  setting_group(caf::config_option_set& all_options, raft_config* config) : options{all_options}, raft{config} {
-    for (const auto& x : config != nullptr ? all_settings() : std::span<const setting_info>{}) {
-      auto& to = targets.emplace_back(target{*this, x, detail::option_name(x), x.member(*config), {}});
-      to.meta = {[](const caf::config_value&) { return caf::error{}; }, store, nullptr, parse, x.accepted()};
-      options.add(caf::config_option{group_name, to.name, std::string{x.text}, &to.meta, &to});
+  setting_group(caf::actor_system_config& owner, raft_config* settings)
+    : config{owner},
+      options{option_access::of(owner)},
+      raft{settings} {
+    if (raft == nullptr)
+      return;
+    for (const auto& setting : all_settings()) {
+      auto& to = targets.emplace_back(target{*this, setting, detail::option_name(setting), setting.member(*raft), {}});
+      to.option = {setting.accepted(), std::bind_front(store, std::ref(to)), std::bind_front(parse, std::ref(to))};
+      options.add(cafx::make_option(group_name, to.name, std::string{setting.text}, to.option));
     }
+    if (cafx::major_version == 0) {
+      block = {"block", std::bind_front(&setting_group::store_block, this),
+               [](const std::string&) { return std::nullopt; }};
+      options.add(cafx::make_option("global", group_name, "settings of the node, in a configuration file", block));
+    }
+    show_names_in_help();
   }
 
-  static void store(void* option, const caf::config_value& value) {
-    auto& to = *static_cast<target*>(option);
+  /// CAF 0.17 reads `kommander { … }` as one value. CAF 1.x has no other syntax for a group.
+  void store_block(const caf::config_value& value) {
+    if (const auto* settings = caf::get_if<caf::settings>(&value))
+      for (const auto& [name, given] : *settings) {
+        if (auto to = std::ranges::find(targets, name, &target::name); to != targets.end())
+          store(*to, given);
+        else
+          check_name(name, given);
+      }
+  }
+
+  static void store(target& to, const caf::config_value& value) {
     to.was_given = true;
     if (!to.assign_value(value))
       to.group.refuse(to.error(value));
   }
 
   /// Parses a value of the command line. Logs errors, because CAF's own error has the argument but not the rule.
-  static caf::expected<caf::config_value> parse(void* option, caf::string_view text) {
-    auto& to = *static_cast<target*>(option);
+  static std::optional<caf::config_value> parse(target& to, const std::string& text) {
     auto is_list = std::holds_alternative<std::vector<std::string>*>(to.member);
     auto is_text = std::holds_alternative<std::string*>(to.member) || !to.setting.limits.names.empty();
-    auto value = is_list   ? caf::make_config_option<std::vector<std::string>>("", "", "").parse(text)
-                 : is_text ? caf::make_config_option<std::string>("", "", "").parse(text)
-                           : caf::config_value::parse(text);
+    std::optional<caf::config_value> value;
+    if (is_list || is_text)
+      value = cafx::parse_texts(text, is_list);
+    else if (auto parsed = caf::config_value::parse(text))
+      value = *parsed;
     if (value && to.assign_value(*value))
       return value;
-    component_logger("raft")->error("{}", to.error(caf::config_value{std::string{text.begin(), text.end()}}));
-    return caf::make_error(caf::pec::type_mismatch);
+    component_logger("raft")->error("{}", to.error(caf::config_value{text}));
+    return std::nullopt;
   }
 
   void refuse(const std::string& why) {
@@ -141,15 +166,14 @@ struct setting_group final : caf::thread_hook {
     return found != targets.end() ? &*found : nullptr;
   }
 
+  void show_names_in_help();
   void check_name(const std::string& name, const caf::config_value& value);
   void init(caf::actor_system& system) override;
-  void thread_started() override {}
-  void thread_terminates() override {}
 };
 
 void setting_group::check_name(const std::string& name, const caf::config_value& value) {
   if (const auto* known = find(name); known != nullptr && !known->was_given)
-    refuse(given_value(name, value) + ", but CAF only reads it below a line [" + group_name + "] of the file");
+    refuse(given_value(name, value) + ", but CAF only reads it in the block " + group_name + " { … } of the file");
   if (options.qualified_name_lookup(group_name, name) != nullptr) // also an option of the application
     return;
   if (raft == nullptr && name != "node-name")
@@ -163,8 +187,7 @@ void setting_group::check_name(const std::string& name, const caf::config_value&
          + ". --long-help lists all settings");
 }
 
-void setting_group::init(caf::actor_system& system) {
-  const auto& config = system.config();
+void setting_group::init(caf::actor_system&) {
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);
     if (name == group_name && group == nullptr)
@@ -173,42 +196,37 @@ void setting_group::init(caf::actor_system& system) {
       for (const auto& [key, x] : *group)
         check_name(key, x);
     else if (group == nullptr && find(name) != nullptr && options.qualified_name_lookup("global", name) == nullptr)
-      refuse(name + " is set outside of a group, where no option reads it: put it below a line [" + group_name + "]");
+      refuse(name + " is set outside of a group, where no option reads it: put it into the block " + group_name
+             + " { … }");
     else if (group != nullptr && is_similar(name, group_name))
       for (const auto& [key, x] : *group)
         if (find(key) != nullptr && options.qualified_name_lookup(name, key) == nullptr)
           refuse(name + "." + key + " is set, but the group's name is " + group_name);
   }
-  for (const auto& x : config.remainder)
+  for (const auto& x : cafx::unread_arguments(config))
     if (x.starts_with("--" + group_name + "."))
       refuse("the option " + x.substr(0, x.find('='))
              + " comes after an argument that is no option, where CAF does not read it: put it first");
+  if (!refused.empty())
+    config.content[refusal_key] = caf::config_value{refused};
 }
 
 /// Makes --help show the names of all settings before CAF's own text, which only has options without a group.
-void show_names_in_help(caf::config_option_set& options) {
-  auto show = [](void*, const caf::config_value&) {
-    std::cout << "kommander options, for example --" << group_name << ".port=4000 (--long-help explains them):\n"
-              << detail::setting_names(detail::option_name) << "\n";
-  };
-  static const caf::config_option::meta_state flag{[](const caf::config_value&) { return caf::error{}; }, show, nullptr,
-                                                   nullptr, "boolean"};
+void setting_group::show_names_in_help() {
+  help = "kommander options, for example --" + group_name + ".port=4000 (--long-help explains them):\n"
+         + detail::setting_names(detail::option_name) + "\n";
   caf::config_option_set all;
-  for (const auto& x : options) // CAF calls `show` only for an option with a target
-    all.add(x.category() == "global" && x.long_name() == "help"
-              ? caf::config_option{"global", "help,h?", x.description(), &flag, &options}
-              : x);
+  for (const auto& option : options)
+    all.add(option.category() == "global" && option.long_name() == "help" ? cafx::make_help_option(option, help)
+                                                                          : option);
   options = std::move(all);
 }
 
 void add_settings(caf::actor_system_config& config, raft_config* raft) {
-  config.add_message_types<caf::id_block::kommander_messages>();
-  cafx::apply_recommended_settings(config);
-  cafx::add_error_texts(config);
-  config.thread_hooks_.push_back(std::make_unique<setting_group>(option_access::of(config), raft));
+  register_messages(config);
+  cafx::prepare(config);
+  config.add_thread_hook<setting_group>(config, raft);
   setup_network(config, raft);
-  if (raft != nullptr)
-    show_names_in_help(option_access::of(config));
 }
 
 } // namespace
@@ -222,10 +240,8 @@ void setup(caf::actor_system_config& config, raft_config& raft) {
 }
 
 std::string refused_setting(const caf::actor_system_config& config) {
-  for (const auto& x : config.thread_hooks_)
-    if (const auto* group = dynamic_cast<const setting_group*>(x.get()); group != nullptr && !group->refused.empty())
-      return group->refused;
-  return {};
+  auto found = config.content.find(refusal_key);
+  return found != config.content.end() ? cafx::value_as<std::string>(found->second).value_or("") : std::string{};
 }
 
 } // namespace kommander

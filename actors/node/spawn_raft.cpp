@@ -2,8 +2,6 @@
 #include <algorithm>
 #include <optional>
 
-#include <spdlog/spdlog.h>
-
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/coordinator/member_actor.hpp"

@@ -16,4 +16,4 @@ status_feed spawn_status_feed(caf::actor_system& system, caf::weak_actor_ptr nod
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::feed_tick)
+KOMMANDER_LOCAL_MESSAGE(20'340, kommander::feed_tick)

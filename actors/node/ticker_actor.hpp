@@ -14,7 +14,7 @@ struct node_tick {};
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::node_tick)
+KOMMANDER_LOCAL_MESSAGE(20'350, kommander::node_tick)
 
 namespace kommander {
 

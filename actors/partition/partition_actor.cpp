@@ -35,7 +35,7 @@ replicated_state kept_state_of(const partition_parts& parts) {
 } // namespace
 
 partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
-  : partition_actor::base(cfg),
+  : prompt_actor{cfg, parts.has_threads},
     partition_{parts.options.partition},
     parts_{std::move(parts)},
     log_{component_logger("partition")},
@@ -67,7 +67,7 @@ partition_impl::behavior_type partition_impl::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) {
     if (down.source != parts_.machine.plain.address())
       return release_holds(down.source);
-    machine_ended(": " + system().render(down.reason));
+    machine_ended(": " + cafx::describe(system(), down.reason));
   });
   monitor(parts_.machine.plain);
   parts_.sleep->wake(partition_, caf::weak_actor_ptr{ctrl()}, tick_pending_);

@@ -115,6 +115,7 @@ struct partition_parts {
   wal_writer writer;                       ///< Gets all writes of this partition.
   wal_reader reader;
   machine_handle machine;
+  bool has_threads = false;                   ///< True if the node runs in real time.
   std::uint64_t cluster = 0;                  ///< Random id of the cluster. 0: not known yet.
   std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
   log_actor forwarder;          ///< Receives requests for which this node no longer leads. Invalid: they are refused.
@@ -133,28 +134,28 @@ partition_actor spawn_partition(caf::actor_system& system, partition_parts parts
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::leader_update)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::map_update)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::control_proposal)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::control_result)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::range_export)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::range_part)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::group_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::group_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::member_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::handover_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::leader_load_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::load_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::progress_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::progress_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::status_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::status_report)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::forwarded_request)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::forwarded_reply)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::batch_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::peer_messages)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::partition_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::peer_suspected)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::maintenance_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::ticket_alarm)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::partition_stop)
+KOMMANDER_LOCAL_MESSAGE(20'360, kommander::leader_update)
+KOMMANDER_LOCAL_MESSAGE(20'361, kommander::map_update)
+KOMMANDER_LOCAL_MESSAGE(20'362, kommander::control_proposal)
+KOMMANDER_LOCAL_MESSAGE(20'363, kommander::control_result)
+KOMMANDER_LOCAL_MESSAGE(20'364, kommander::range_export)
+KOMMANDER_LOCAL_MESSAGE(20'365, kommander::range_part)
+KOMMANDER_LOCAL_MESSAGE(20'366, kommander::group_request)
+KOMMANDER_LOCAL_MESSAGE(20'367, kommander::group_report)
+KOMMANDER_LOCAL_MESSAGE(20'368, kommander::member_request)
+KOMMANDER_LOCAL_MESSAGE(20'369, kommander::handover_request)
+KOMMANDER_LOCAL_MESSAGE(20'370, kommander::leader_load_request)
+KOMMANDER_LOCAL_MESSAGE(20'371, kommander::load_report)
+KOMMANDER_LOCAL_MESSAGE(20'372, kommander::progress_request)
+KOMMANDER_LOCAL_MESSAGE(20'373, kommander::progress_report)
+KOMMANDER_LOCAL_MESSAGE(20'374, kommander::status_request)
+KOMMANDER_LOCAL_MESSAGE(20'375, kommander::status_report)
+KOMMANDER_LOCAL_MESSAGE(20'376, kommander::forwarded_request)
+KOMMANDER_LOCAL_MESSAGE(20'377, kommander::forwarded_reply)
+KOMMANDER_LOCAL_MESSAGE(20'378, kommander::batch_tick)
+KOMMANDER_LOCAL_MESSAGE(20'379, kommander::peer_messages)
+KOMMANDER_LOCAL_MESSAGE(20'380, kommander::partition_tick)
+KOMMANDER_LOCAL_MESSAGE(20'381, kommander::peer_suspected)
+KOMMANDER_LOCAL_MESSAGE(20'382, kommander::maintenance_changed)
+KOMMANDER_LOCAL_MESSAGE(20'383, kommander::ticket_alarm)
+KOMMANDER_LOCAL_MESSAGE(20'384, kommander::partition_stop)

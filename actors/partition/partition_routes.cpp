@@ -1,7 +1,6 @@
 #include "actors/partition/partition_routes.hpp"
 
 #include <algorithm>
-#include <map>
 
 namespace kommander {
 
@@ -53,11 +52,11 @@ void partition_routes::deliver(std::vector<raft_message>&& messages) const {
   auto first = messages.front().partition;
   if (std::ranges::all_of(messages, [&](const raft_message& x) { return x.partition == first; }))
     return pass_on(*table, first, std::move(messages));
-  std::map<partition_id, std::vector<raft_message>> by_partition;
-  for (auto& message : messages)
-    by_partition[message.partition].push_back(std::move(message));
-  for (auto& [partition, batch] : by_partition)
-    pass_on(*table, partition, std::move(batch));
+  for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {
+    auto partition = begin->partition;
+    end = std::find_if(begin, messages.end(), [&](const raft_message& next) { return next.partition != partition; });
+    pass_on(*table, partition, {std::move_iterator{begin}, std::move_iterator{end}});
+  }
 }
 
 } // namespace kommander

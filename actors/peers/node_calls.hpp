@@ -19,4 +19,4 @@ using node_calls_receiver = cafx::typed<void(node_calls)>;
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::node_calls)
+KOMMANDER_LOCAL_MESSAGE(20'390, kommander::node_calls)

@@ -176,4 +176,4 @@ private:
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::node_introduced)
+KOMMANDER_LOCAL_MESSAGE(20'400, kommander::node_introduced)

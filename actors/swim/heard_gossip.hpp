@@ -19,4 +19,4 @@ using gossip_receiver = cafx::typed<void(heard_gossip)>;
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::heard_gossip)
+KOMMANDER_LOCAL_MESSAGE(20'410, kommander::heard_gossip)

@@ -14,4 +14,4 @@ using liveness_listener = cafx::typed<void(liveness_changed)>;
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::liveness_changed)
+KOMMANDER_LOCAL_MESSAGE(20'420, kommander::liveness_changed)

@@ -4,8 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include <spdlog/spdlog.h>
-
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 
@@ -74,7 +72,7 @@ private:
     auto out = core_.take_output();
     for (auto& packet : out.packets)
       if (auto link = parts_.link(packet.to))
-        cafx::send_urgent(this, link, link_send{{wrapped(std::move(packet))}});
+        send<caf::message_priority::high>(link, link_send{{wrapped(std::move(packet))}});
     if (!out.view && !out.roster)
       return;
     auto observer = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer);
@@ -84,7 +82,7 @@ private:
     if (out.view) {
       log_changes(*out.view);
       view_ = out.view;
-      cafx::send_urgent(this, owner, liveness_changed{std::move(out.view)});
+      send<caf::message_priority::high>(owner, liveness_changed{std::move(out.view)});
     }
     if (out.roster)
       send(owner, roster_heard{out.roster->version, std::move(out.roster->content)});

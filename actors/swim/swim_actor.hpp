@@ -54,7 +54,7 @@ swim_actor spawn_swim(caf::actor_system& system, swim_parts parts);
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::swim_members)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::swim_roster)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::swim_tick)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::roster_heard)
+KOMMANDER_LOCAL_MESSAGE(20'430, kommander::swim_members)
+KOMMANDER_LOCAL_MESSAGE(20'431, kommander::swim_roster)
+KOMMANDER_LOCAL_MESSAGE(20'432, kommander::swim_tick)
+KOMMANDER_LOCAL_MESSAGE(20'433, kommander::roster_heard)

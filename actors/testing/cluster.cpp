@@ -23,7 +23,7 @@ constexpr auto pause = 50ms;
 
 } // namespace kommander::testing
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::testing::client_task)
+KOMMANDER_LOCAL_MESSAGE(20'440, kommander::testing::client_task)
 
 namespace kommander::testing {
 
@@ -170,7 +170,7 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, cons
 
 caf::actor_system_config& prepare(caf::actor_system_config& config, const cluster_options& options) {
   setup(config);
-  config.set("scheduler.policy", caf::atom("testing"));
+  use_virtual_time(config);
   if (options.setup)
     options.setup(config);
   return config;
@@ -340,7 +340,7 @@ void cluster::replace_disk(std::size_t number, wal_factory log) {
 // -- requests -----------------------------------------------------------------------------------------------------
 
 void cluster::send_later(caf::strong_actor_ptr receiver, caf::message request,
-                         kommander::detail::answer_handler answered) {
+                         kommander::cafx::answer_handler answered) {
   caf::anon_send(client_, client_task{[=](caf::event_based_actor* self) {
                    kommander::detail::send_request(*self, receiver, request, answered);
                  }});

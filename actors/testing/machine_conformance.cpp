@@ -84,7 +84,7 @@ public:
     Answer result;
     self_->request(to, caf::infinite, std::move(question))
       .receive([&](Answer& answer) { result = std::move(answer); },
-               [&](const caf::error& why) { throw broken_rule{with_.system->render(why)}; });
+               [&](const caf::error& why) { throw broken_rule{cafx::describe(*with_.system, why)}; });
     return result;
   }
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "actors/common/log.hpp"
-#include <spdlog/spdlog.h>
 
 namespace kommander {
 

@@ -19,6 +19,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
+    cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
       [this](const wal_read& x) { read(x); },
       [this](const wal_recover& x) { recover(x); },

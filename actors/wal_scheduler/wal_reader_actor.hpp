@@ -69,7 +69,7 @@ wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log,
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_read_done)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_read)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_recovered)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_recover)
+KOMMANDER_LOCAL_MESSAGE(20'450, kommander::wal_read_done)
+KOMMANDER_LOCAL_MESSAGE(20'451, kommander::wal_read)
+KOMMANDER_LOCAL_MESSAGE(20'452, kommander::wal_recovered)
+KOMMANDER_LOCAL_MESSAGE(20'453, kommander::wal_recover)

@@ -1,7 +1,5 @@
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -9,6 +7,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
+#include "kommander/detail/turn.hpp"
 
 namespace kommander {
 
@@ -35,6 +34,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
+    cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
       [this](wal_write& x) { gather(std::move(x)); },
       [this](wal_compact& x) { compact(x); },
@@ -156,6 +156,9 @@ private:
   void write(const std::vector<partition_write>& group, const std::map<partition_id, group_answer>& answers) {
     auto written = try_write(group);
     if (written.ok()) {
+      std::optional<detail::turn> woken; // an idle writer acknowledges the entries on its own thread
+      if (options_.detached && waiting_.empty() && cafx::mailbox_is_empty(this))
+        woken.emplace(system());
       for (const auto& [partition, to] : answers)
         send(to.client, wal_written{partition, to.last, {}});
       return;

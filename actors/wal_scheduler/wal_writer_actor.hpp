@@ -125,12 +125,12 @@ wal_writer spawn_wal_writer(caf::actor_system& system, std::shared_ptr<wal> log,
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_written)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_write)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_flush)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_dropped)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_drop)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_metadata_set)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_set_metadata)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_compact)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::wal_compacted)
+KOMMANDER_LOCAL_MESSAGE(20'460, kommander::wal_written)
+KOMMANDER_LOCAL_MESSAGE(20'461, kommander::wal_write)
+KOMMANDER_LOCAL_MESSAGE(20'462, kommander::wal_flush)
+KOMMANDER_LOCAL_MESSAGE(20'463, kommander::wal_dropped)
+KOMMANDER_LOCAL_MESSAGE(20'464, kommander::wal_drop)
+KOMMANDER_LOCAL_MESSAGE(20'465, kommander::wal_metadata_set)
+KOMMANDER_LOCAL_MESSAGE(20'466, kommander::wal_set_metadata)
+KOMMANDER_LOCAL_MESSAGE(20'467, kommander::wal_compact)
+KOMMANDER_LOCAL_MESSAGE(20'468, kommander::wal_compacted)

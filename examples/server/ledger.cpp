@@ -174,13 +174,15 @@ private:
 };
 
 ledger_actor::behavior_type ledger(ledger_actor::stateful_pointer<ledger_state> self, std::string apply_log) {
-  self->state.self = self;
-  self->state.apply_log = std::move(apply_log);
+  kommander::cafx::state(self).self = self;
+  kommander::cafx::state(self).apply_log = std::move(apply_log);
   return {
-    [self](const kommander::apply_entries& next) { return self->state.take(next.partition, next.entries); },
-    [self](const kommander::machine_query& question) { return self->state.answer(question); },
-    [self](const get_digests&) { return self->state.describe(); },
-    [self](const write_again&) { self->state.write_all(); },
+    [self](const kommander::apply_entries& next) {
+      return kommander::cafx::state(self).take(next.partition, next.entries);
+    },
+    [self](const kommander::machine_query& question) { return kommander::cafx::state(self).answer(question); },
+    [self](const get_digests&) { return kommander::cafx::state(self).describe(); },
+    [self](const write_again&) { kommander::cafx::state(self).write_all(); },
   };
 }
 

@@ -25,9 +25,8 @@ using digests = std::vector<digest>;
 struct write_again {};
 
 /// Answers the question "digest" about a partition, for example "last 17, entries 12, hash 9a3f". Otherwise an error.
-using ledger_actor =
-  kommander::state_machine::extend_with<kommander::query_handler>::extend<caf::replies_to<get_digests>::with<digests>,
-                                                                          caf::reacts_to<write_again>>;
+using ledger_actor = kommander::cafx::extended<kommander::state_machine::extend_with<kommander::query_handler>,
+                                               digests(get_digests), void(write_again)>;
 
 /// `apply_log`: folder with a file per partition, which has a line "index payload" per applied entry. Each start
 /// creates new files. Empty: no files. No file stays open. While a file cannot be written, its partition waits, and no
@@ -36,7 +35,7 @@ ledger_actor spawn_ledger(caf::actor_system& system, const std::string& apply_lo
 
 } // namespace server
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(server::get_digests)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(server::write_again)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(server::digest)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(server::digests)
+KOMMANDER_LOCAL_MESSAGE(1010, server::get_digests)
+KOMMANDER_LOCAL_MESSAGE(1011, server::write_again)
+KOMMANDER_LOCAL_MESSAGE(1012, server::digest)
+KOMMANDER_LOCAL_MESSAGE(1013, server::digests)

@@ -95,12 +95,9 @@ public:
 // The functions below send and receive messages without their types. So each request costs little time to compile.
 namespace detail {
 
-/// Takes the answer to a request, or null and the error.
-using answer_handler = std::function<void(cafx::message_content* answer, const caf::error& why)>;
-
 /// Sends a request from an actor. A null receiver counts as an actor that has ended. `limit` 0: no timeout.
 void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
-                  answer_handler answered, std::chrono::milliseconds limit = {});
+                  cafx::answer_handler answered, std::chrono::milliseconds limit = {});
 
 /// Sends a request and blocks until `answered` has taken its answer, on another thread. Returns the reason if there is no
 /// answer.
@@ -174,7 +171,7 @@ event_listener listen(caf::actor_system& system, Handler handler) {
 template <class Event, class Handler>
 event_listener subscribe_to(const status_actor& node, Handler handler) {
   auto listener = listen<Event>(*caf::actor_cast<caf::strong_actor_ptr>(node)->home_system, std::move(handler));
-  caf::anon_send(node, subscribe{listener});
+  cafx::enqueue(caf::actor_cast<caf::strong_actor_ptr>(node), nullptr, caf::make_message(subscribe{listener}), nullptr);
   return listener;
 }
 

@@ -104,10 +104,10 @@ result<client_actor> spawn_client(caf::actor_system& system, client_config confi
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_node)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_write)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_write_result)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_read)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_read_result)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_query)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::client_query_result)
+KOMMANDER_LOCAL_MESSAGE(20'200, kommander::client_node)
+KOMMANDER_LOCAL_MESSAGE(20'201, kommander::client_write)
+KOMMANDER_LOCAL_MESSAGE(20'202, kommander::client_write_result)
+KOMMANDER_LOCAL_MESSAGE(20'203, kommander::client_read)
+KOMMANDER_LOCAL_MESSAGE(20'204, kommander::client_read_result)
+KOMMANDER_LOCAL_MESSAGE(20'205, kommander::client_query)
+KOMMANDER_LOCAL_MESSAGE(20'206, kommander::client_query_result)

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "kommander/detail/caf/inspect.hpp"
+
 namespace kommander {
 
 /// Hybrid timestamp: 42 bits of milliseconds since 1970 and 22 bits of counter. The node id makes timestamps of
@@ -33,7 +35,7 @@ struct hlc_timestamp {
 
   template <class Inspector>
   friend auto inspect(Inspector& f, hlc_timestamp& x) {
-    return f(x.time, x.node);
+    return cafx::inspect_each(f, x.time, x.node);
   }
 };
 

@@ -221,11 +221,6 @@ namespace kommander::cafx {
 
 // -- handlers that may throw ----------------------------------------------------------------------------------------
 
-/// True for messages with handlers that may throw. The exception becomes the answer, and the actor continues. Without
-/// this, CAF ends the actor and all partitions that it serves.
-template <class Message>
-inline constexpr bool survives_exceptions = false;
-
 template <>
 inline constexpr bool survives_exceptions<apply_entries> = true;
 template <>
@@ -249,112 +244,21 @@ inline constexpr bool survives_exceptions<drop_range> = true;
 template <>
 inline constexpr bool survives_exceptions<drop_partition> = true;
 
-/// Returns the answer of a handler that has thrown `what`.
-caf::error exception_answer(const std::exception_ptr& what);
-
-/// Returns the text of the exception if `answer` comes from `exception_answer`.
-std::optional<std::string> thrown_text(const caf::error& answer);
-
-/// Logs an exception of a handler without an answer.
-void log_thrown(const std::exception_ptr& what);
-
-/// True if the first parameter of the handler `F` is a message with `survives_exceptions`.
-template <class F>
-concept guarded_handler = survives_exceptions<
-  std::decay_t<caf::detail::tl_head_t<typename caf::detail::get_callable_trait<F>::type::arg_types>>>;
-
-/// Result type of a handler, extended by an error.
-template <class T>
-struct with_error {
-  using type = caf::result<T>;
-};
-
-template <class... Ts>
-struct with_error<caf::result<Ts...>> {
-  using type = caf::result<Ts...>;
-};
-
-template <class... Ts>
-struct with_error<caf::delegated<Ts...>> {
-  using type = caf::result<Ts...>;
-};
-
-template <class... Ts>
-struct with_error<caf::typed_response_promise<Ts...>> {
-  using type = caf::result<Ts...>;
-};
-
-template <class T>
-struct with_error<caf::expected<T>> {
-  using type = caf::result<T>;
-};
-
 } // namespace kommander::cafx
 
-namespace caf {
-
-/// CAF 0.17 calls each handler through an `lfinvoker`. An exception handler of the actor would be too late: CAF then
-/// ends the actor in any case.
-template <class F>
-requires kommander::cafx::guarded_handler<F>
-class lfinvoker<false, F> {
-public:
-  using result_type = typename detail::get_callable_trait<F>::type::result_type;
-
-  explicit lfinvoker(F& fun) : fun_(fun) {
-    // nop
-  }
-
-  template <class... Ts>
-  typename kommander::cafx::with_error<std::decay_t<result_type>>::type operator()(Ts&&... xs) {
-    try {
-      return fun_(std::forward<Ts>(xs)...);
-    } catch (...) {
-      return kommander::cafx::exception_answer(std::current_exception());
-    }
-  }
-
-private:
-  F& fun_;
-};
-
-template <class F>
-requires kommander::cafx::guarded_handler<F>
-class lfinvoker<true, F> {
-public:
-  explicit lfinvoker(F& fun) : fun_(fun) {
-    // nop
-  }
-
-  template <class... Ts>
-  unit_t operator()(Ts&&... xs) {
-    try {
-      fun_(std::forward<Ts>(xs)...);
-    } catch (...) {
-      kommander::cafx::log_thrown(std::current_exception());
-    }
-    return unit;
-  }
-
-private:
-  F& fun_;
-};
-
-} // namespace caf
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::machine_query)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::machine_answer)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::apply_entries)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::applied)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::get_durable_index)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::durable_state)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::export_state)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::state_chunk)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::end_export)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::import_state)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::import_result)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::abort_import)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::export_range)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::import_range)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::drop_range)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::drop_partition)
+KOMMANDER_LOCAL_MESSAGE(20'240, kommander::machine_query)
+KOMMANDER_LOCAL_MESSAGE(20'241, kommander::machine_answer)
+KOMMANDER_LOCAL_MESSAGE(20'242, kommander::apply_entries)
+KOMMANDER_LOCAL_MESSAGE(20'243, kommander::applied)
+KOMMANDER_LOCAL_MESSAGE(20'244, kommander::get_durable_index)
+KOMMANDER_LOCAL_MESSAGE(20'245, kommander::durable_state)
+KOMMANDER_LOCAL_MESSAGE(20'246, kommander::export_state)
+KOMMANDER_LOCAL_MESSAGE(20'247, kommander::state_chunk)
+KOMMANDER_LOCAL_MESSAGE(20'248, kommander::end_export)
+KOMMANDER_LOCAL_MESSAGE(20'249, kommander::import_state)
+KOMMANDER_LOCAL_MESSAGE(20'250, kommander::import_result)
+KOMMANDER_LOCAL_MESSAGE(20'251, kommander::abort_import)
+KOMMANDER_LOCAL_MESSAGE(20'252, kommander::export_range)
+KOMMANDER_LOCAL_MESSAGE(20'253, kommander::import_range)
+KOMMANDER_LOCAL_MESSAGE(20'254, kommander::drop_range)
+KOMMANDER_LOCAL_MESSAGE(20'255, kommander::drop_partition)

@@ -144,7 +144,7 @@ transport_ptr middleman_transport();
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::link_send)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::link_retarget)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::get_link_status)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::link_status)
+KOMMANDER_LOCAL_MESSAGE(20'260, kommander::link_send)
+KOMMANDER_LOCAL_MESSAGE(20'261, kommander::link_retarget)
+KOMMANDER_LOCAL_MESSAGE(20'262, kommander::get_link_status)
+KOMMANDER_LOCAL_MESSAGE(20'263, kommander::link_status)

@@ -8,6 +8,8 @@
 #include <functional>
 #include <string>
 
+#include "kommander/detail/caf/inspect.hpp"
+
 namespace kommander {
 
 /// Unsigned 64-bit number that only compares with numbers of the same kind. `Tag` names the kind.
@@ -52,7 +54,7 @@ public:
   /// Called by CAF and by other inspectors that take references to fields.
   template <class Inspector>
   friend auto inspect(Inspector& f, tagged_number& x) {
-    return f(x.value_);
+    return cafx::inspect_each(f, x.value_);
   }
 
 private:
@@ -142,7 +144,7 @@ struct endpoint {
 
   template <class Inspector>
   friend auto inspect(Inspector& f, endpoint& x) {
-    return f(x.host, x.port);
+    return cafx::inspect_each(f, x.host, x.port);
   }
 };
 
@@ -166,7 +168,7 @@ struct node_info {
 
   template <class Inspector>
   friend auto inspect(Inspector& f, node_info& x) {
-    return f(x.id, x.address, x.name);
+    return cafx::inspect_each(f, x.id, x.address, x.name);
   }
 };
 

@@ -73,4 +73,25 @@ caf::error check_frame(const frame& content) {
   return caf::none;
 }
 
+template <class Inspector>
+static auto inspect_fields(Inspector& f, frame& x) {
+  auto kind = static_cast<std::uint8_t>(x.kind);
+  auto check = [&] {
+    x.kind = static_cast<frame_kind>(kind);
+    return cafx::loaded(!check_frame(x));
+  };
+  auto with_rest = [&](auto&... first) {
+    return cafx::inspect_then(f, check, first..., x.sender, x.receiver, x.epoch, x.sequence, kind, x.acked,
+                              x.fragment_offset, x.fragment_total, x.body, x.tag);
+  };
+  if constexpr (cafx::is_loading<Inspector>) {
+    auto rest = [&] { return x.version == protocol_version ? with_rest() : cafx::loaded(true); };
+    return cafx::inspect_then(f, rest, x.version, x.cluster);
+  } else {
+    return with_rest(x.version, x.cluster);
+  }
+}
+
+KOMMANDER_EACH_INSPECTOR(KOMMANDER_DEFINE_INSPECT, frame)
+
 } // namespace kommander::net

@@ -64,27 +64,12 @@ std::optional<introduction> decode_introduction(const bytes& body);
 /// Checks the values of a frame. Loading calls it, so each received frame is valid.
 caf::error check_frame(const frame& content);
 
-template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, frame& x) {
-  if constexpr (std::is_same_v<Inspector, caf::deserializer>) {
-    if (auto err = f(x.version, x.cluster))
-      return err;
-    if (x.version != protocol_version)
-      return caf::none;
-    if (auto err = f(x.sender, x.receiver, x.epoch, x.sequence, x.kind, x.acked, x.fragment_offset, x.fragment_total,
-                     x.body, x.tag))
-      return err;
-    return check_frame(x);
-  } else {
-    return f(caf::meta::type_name("frame"), x.version, x.cluster, x.sender, x.receiver, x.epoch, x.sequence, x.kind,
-             x.acked, x.fragment_offset, x.fragment_total, x.body, x.tag);
-  }
-}
+KOMMANDER_INSPECTED(frame)
 
 std::string_view to_string(frame_kind kind) noexcept;
 
 /// Type of a frame in CAF's wire format.
-inline constexpr std::string_view frame_content_type = "@<>+kommander::frame";
+inline constexpr std::string_view frame_content_type = "kommander::frame";
 
 } // namespace kommander::net
 

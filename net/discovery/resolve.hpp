@@ -59,5 +59,5 @@ void find_addresses(Self* self, const resolver& look_up_name, const std::string&
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::look_up)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::resolution)
+KOMMANDER_LOCAL_MESSAGE(20'470, kommander::net::look_up)
+KOMMANDER_LOCAL_MESSAGE(20'471, kommander::net::resolution)

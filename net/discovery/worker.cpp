@@ -17,7 +17,7 @@ struct begin_work {};
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::begin_work)
+KOMMANDER_LOCAL_MESSAGE(20'480, kommander::net::begin_work)
 
 namespace kommander::net {
 

@@ -15,7 +15,7 @@ std::map<node_id, node_status> node_access::ask_all(const std::vector<node_id>& 
   caf::scoped_actor self{system_};
   auto ask = [&](node_id id) {
     what.node = id;
-    return self->request(node, caf::duration{limit}, what);
+    return self->request(node, cafx::timeout(limit), what);
   };
   std::vector<std::pair<node_id, decltype(ask(node_id{}))>> open;
   for (auto id : members)

@@ -12,14 +12,14 @@ struct deliver_due {};
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::deliver_due)
+KOMMANDER_LOCAL_MESSAGE(20'490, kommander::net::deliver_due)
 
 namespace kommander::net {
 
 namespace {
 
 using caf::timespan;
-using in_process_link_actor = peer_link::extend<caf::reacts_to<deliver_due>>;
+using in_process_link_actor = cafx::extended<peer_link, void(deliver_due)>;
 
 class link_impl final : public in_process_link_actor::base {
 public:

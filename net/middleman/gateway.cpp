@@ -31,7 +31,7 @@ peer_scope::~peer_scope() {
 
 gateway::gateway(caf::actor_config& config, node_id self, std::string cluster, introduction_sink introduced,
                  bool demands_proof, naming name_of)
-  : caf::monitorable_actor{config},
+  : cafx::direct_actor{config},
     self_{self},
     cluster_{std::move(cluster)},
     introduced_{std::move(introduced)},
@@ -44,9 +44,7 @@ const char* gateway::name() const {
   return "gateway";
 }
 
-void gateway::enqueue(caf::mailbox_element_ptr message, caf::execution_unit* context) {
-  if (handle_system_message(*message, context, true))
-    return;
+void gateway::receive(caf::mailbox_element_ptr message, cafx::execution_context* context) {
   if (!message->content().match_elements<frame>()) // CAF passes an empty message if it cannot decode one
     return count_refusal("it cannot be read");
   const auto& received = message->content().get_as<frame>(0);
@@ -116,8 +114,8 @@ std::string gateway::name(node_id id) const {
   return name_of_ ? name_of_(id) : "node " + to_string(id);
 }
 
-void gateway::answer_refusal(const frame& received, const caf::strong_actor_ptr& sender, caf::execution_unit* context,
-                             std::string why) {
+void gateway::answer_refusal(const frame& received, const caf::strong_actor_ptr& sender,
+                             cafx::execution_context* context, std::string why) {
   if (!sender)
     return;
   frame answer;
@@ -128,7 +126,7 @@ void gateway::answer_refusal(const frame& received, const caf::strong_actor_ptr&
   answer.kind = frame_kind::refusal;
   why.resize(std::min(why.size(), refusal_bytes_max));
   answer.body = bytes{std::move(why)};
-  sender->enqueue(nullptr, caf::make_message_id(), caf::make_message(std::move(answer)), context);
+  cafx::enqueue(sender, nullptr, caf::make_message(std::move(answer)), context);
 }
 
 void gateway::count_refusal(const std::string& why) {

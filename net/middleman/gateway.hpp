@@ -44,12 +44,11 @@ using naming = std::function<std::string(node_id node)>;
 ///
 /// It has no mailbox: the thread of the sender, usually the middleman's, puts the message directly into the link's
 /// mailbox. This saves a change of threads. Several threads may call all functions at the same time.
-class gateway final : public caf::monitorable_actor {
+class gateway final : public cafx::direct_actor {
 public:
   gateway(caf::actor_config& config, node_id self, std::string cluster, introduction_sink introduced,
           bool demands_proof, naming name_of);
 
-  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* context) override;
   const char* name() const override;
 
   /// Passes frames from `peer` to `link` from now on.
@@ -71,11 +70,12 @@ public:
   }
 
 private:
+  void receive(caf::mailbox_element_ptr message, cafx::execution_context* context) override;
   caf::strong_actor_ptr receiver_of(const frame& received) const;
   std::string reason_to_refuse(const frame& received) const;
   [[nodiscard]] std::string reason_to_distrust(const frame& received) const;
   [[nodiscard]] std::string name(node_id id) const;
-  void answer_refusal(const frame& received, const caf::strong_actor_ptr& sender, caf::execution_unit* context,
+  void answer_refusal(const frame& received, const caf::strong_actor_ptr& sender, cafx::execution_context* context,
                       std::string why);
 
   void count_refusal(const std::string& why);

@@ -12,8 +12,8 @@ struct dial_again {};
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::end_inquiry)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::dial_again)
+KOMMANDER_LOCAL_MESSAGE(20'500, kommander::net::end_inquiry)
+KOMMANDER_LOCAL_MESSAGE(20'501, kommander::net::dial_again)
 
 namespace kommander::net {
 
@@ -115,7 +115,7 @@ private:
     hello.sequence = 1;
     hello.kind = frame_kind::hello;
     hello.body = bytes{encode_introduction(settings_.context.self.address)};
-    remote_->enqueue(settings_.gateway, caf::make_message_id(), caf::make_message(std::move(hello)), context());
+    cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(hello)), context());
   }
 
   void end(node_id found, const std::string& why) {

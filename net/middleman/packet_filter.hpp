@@ -7,14 +7,12 @@
 #include <span>
 #include <vector>
 
-#include <caf/node_id.hpp>
-
+#include "net/middleman/basp.hpp"
 #include "net/middleman/socket_limits.hpp"
 
 namespace kommander::net {
 
 inline constexpr std::size_t packet_header_bytes = 32;
-inline constexpr std::size_t node_id_bytes = 32;
 
 /// Maximum size of handshakes, and of packets that monitor actors.
 inline constexpr std::size_t introduction_bytes_max = 8192;
@@ -42,7 +40,7 @@ public:
 
   /// Checks the payload that belongs to the last header; empty if there is none. Replaces the peer's node id by its
   /// alias, and may shorten the payload.
-  packet_verdict take_payload(std::vector<char>& payload);
+  packet_verdict take_payload(cafx::byte_buffer& payload);
 
   /// Alias by which CAF knows the peer; none before the handshake. It depends on the peer's node id and on
   /// `socket_limits::peers`, and differs from the node id that the peer has on connections of the application.
@@ -55,11 +53,12 @@ private:
   [[nodiscard]] caf::node_id read_node(std::span<const char> from) const;
   [[nodiscard]] caf::node_id use_alias(std::span<char> payload) const;
   packet_verdict check_handshake(std::span<char> payload);
-  packet_verdict check_watch(std::vector<char>& payload);
-  packet_verdict check_message(std::vector<char>& payload);
-  [[nodiscard]] packet_verdict refuse_request(std::vector<char>& payload) const;
+  packet_verdict check_watch(cafx::byte_buffer& payload);
+  packet_verdict check_message(cafx::byte_buffer& payload);
+  [[nodiscard]] packet_verdict refuse_request(cafx::byte_buffer& payload) const;
   [[nodiscard]] bool is_offered() const;
-  void cut_error_context(std::vector<char>& payload, std::size_t error_offset) const;
+  void make_empty(cafx::byte_buffer& payload) const;
+  [[nodiscard]] packet_verdict strip_error(cafx::byte_buffer& payload, std::size_t offset) const;
 
   caf::actor_system& system_;
   socket_limits_ptr limits_;
@@ -67,8 +66,7 @@ private:
   peer_check accept_peer_;
   caf::node_id peer_;
   unsigned handshakes_ = 0;
-  std::vector<char> empty_message_; ///< An empty message in CAF's wire format.
-  std::vector<char> self_;          ///< The node id of this process in CAF's wire format.
+  std::string self_; ///< The node id of this process in CAF's wire format.
 
   // Fields of the last header.
   std::uint8_t operation_ = 0;

@@ -4,8 +4,7 @@
 #include <set>
 #include <string>
 
-#include <spdlog/spdlog.h>
-
+#include "kommander/detail/turn.hpp"
 #include "net/link/outbox.hpp"
 #include "net/link/session.hpp"
 #include "net/log.hpp"
@@ -56,7 +55,7 @@ enum class phase : std::uint8_t {
   up,
 };
 
-class peer_link_impl final : public peer_link_actor::base {
+class peer_link_impl final : public detail::prompt_actor<peer_link_actor::base> {
 public:
   peer_link_impl(caf::actor_config& config, link_settings settings);
 
@@ -135,7 +134,7 @@ private:
 };
 
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
-  : peer_link_actor::base{config},
+  : prompt_actor{config, true},
     settings_{std::move(settings)},
     gateway_{static_cast<gateway&>(*settings_.gateway->get())},
     outbox_{outbox_limits_of(settings_.context)},
@@ -420,7 +419,7 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   spoke_ = now();
   // Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
   auto from = kind == frame_kind::hello ? settings_.gateway : nullptr;
-  remote_->enqueue(std::move(from), caf::make_message_id(), caf::make_message(std::move(next)), context());
+  cafx::enqueue(remote_, std::move(from), caf::make_message(std::move(next)), context());
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------
@@ -527,7 +526,7 @@ void peer_link_impl::answer_refusal(const caf::strong_actor_ptr& to, std::uint64
   refusal.kind = frame_kind::refusal;
   why.resize(std::min(why.size(), refusal_bytes_max));
   refusal.body = bytes{std::move(why)};
-  to->enqueue(nullptr, caf::make_message_id(), caf::make_message(std::move(refusal)), context());
+  cafx::enqueue(to, nullptr, caf::make_message(std::move(refusal)), context());
 }
 
 void peer_link_impl::take(const frame& received) {

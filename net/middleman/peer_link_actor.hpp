@@ -17,8 +17,7 @@ struct tick_link {};
 struct redial_link {};
 
 /// A `peer_link`, with the messages from its gateway and itself.
-using peer_link_actor =
-  peer_link::extend<caf::reacts_to<frame>, caf::reacts_to<tick_link>, caf::reacts_to<redial_link>>;
+using peer_link_actor = cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link)>;
 
 struct link_settings {
   transport_context context;
@@ -51,5 +50,5 @@ inline constexpr std::chrono::milliseconds takeover_timeout{3000};
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::tick_link)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::redial_link)
+KOMMANDER_LOCAL_MESSAGE(20'510, kommander::net::tick_link)
+KOMMANDER_LOCAL_MESSAGE(20'511, kommander::net::redial_link)

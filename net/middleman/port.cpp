@@ -1,7 +1,6 @@
 #include "net/middleman/port.hpp"
 
-#include <caf/io/basp_broker.hpp>
-
+#include "net/middleman/basp.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/middleman/system_module.hpp"
 
@@ -11,7 +10,7 @@ struct sweep {};
 
 } // namespace kommander::net
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::net::sweep)
+KOMMANDER_LOCAL_MESSAGE(20'520, kommander::net::sweep)
 
 namespace kommander::net {
 
@@ -45,8 +44,7 @@ result<network_access> access_network(caf::actor_system& system) {
   if (loop == nullptr)
     return invalid_argument(
       "the middleman of this actor system has no real sockets: set middleman.network-backend to 'default'");
-  return network_access{loop, std::move(state),
-                        system.middleman().named_broker<caf::io::basp_broker>(caf::atom("BASP"))};
+  return network_access{loop, std::move(state), basp::broker_of(system)};
 }
 
 result<std::shared_ptr<open_port>> open_port::open(caf::actor_system& system, const endpoint& where,
@@ -95,7 +93,8 @@ void open_port::close() {
 }
 
 std::string reason_of(caf::actor_system& system, const caf::error& why) {
-  return why == caf::sec::disconnect_during_handshake ? "the connection was refused or closed" : system.render(why);
+  return why == caf::sec::disconnect_during_handshake ? "the connection was refused or closed"
+                                                      : cafx::describe(system, why);
 }
 
 result<scribe_handle> dial(const network_access& access, const dial_target& target, socket_limits_ptr limits) {

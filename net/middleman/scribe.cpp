@@ -4,10 +4,12 @@
 #include <cerrno>
 #include <utility>
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <caf/policy/tcp.hpp>
 
+#include "kommander/detail/turn.hpp"
 #include "net/log.hpp"
 #include "net/middleman/gateway.hpp"
 #include "net/middleman/system_module.hpp"
@@ -29,9 +31,10 @@ caf::io::connection_handle next_connection_handle() {
   return caf::io::connection_handle::from_int(++last);
 }
 
-void free_if_large(std::vector<char>& buffer) {
+template <class Buffer>
+void free_if_large(Buffer& buffer) {
   if (buffer.empty() && buffer.capacity() > kept_buffer_bytes)
-    std::vector<char>{}.swap(buffer);
+    Buffer{}.swap(buffer);
 }
 
 } // namespace
@@ -39,13 +42,14 @@ void free_if_large(std::vector<char>& buffer) {
 void finish_removal(caf::io::network::event_handler& handler) {
   using caf::io::network::operation;
   auto awaited = handler.eventbf(); // CAF itself reports the end of these events
-  if ((awaited & caf::io::network::input_mask) == 0)
+  if ((awaited & POLLIN) == 0)
     handler.removed_from_loop(operation::read);
-  if ((awaited & caf::io::network::output_mask) == 0)
+  if ((awaited & POLLOUT) == 0)
     handler.removed_from_loop(operation::write);
 }
 
 void socket_stream::handle_event(caf::io::network::operation op) {
+  detail::turn woken{backend().system()}; // links and partitions handle all received frames on this thread
   caf::policy::tcp policy;
   handle_event_impl(op, policy);
 }
@@ -105,7 +109,9 @@ void scribe::configure_read(caf::io::receive_policy::config) {
   stream_.start(this);
   if (!channel_)
     return;
-  if (auto started = channel_->start(stream_.wr_buf()); started)
+  auto started = channel_->start(wire_);
+  pass_wire();
+  if (started)
     stream_.send_now(this);
   else
     distrust(started.error().message);
@@ -121,13 +127,13 @@ void scribe::ack_writes(bool enable) {
   stream_.ack_writes(enable);
 }
 
-std::vector<char>& scribe::wr_buf() {
+cafx::byte_buffer& scribe::wr_buf() {
   auto& buffer = channel_ ? output_ : stream_.wr_buf();
   free_if_large(buffer);
   return buffer;
 }
 
-std::vector<char>& scribe::rd_buf() {
+cafx::byte_buffer& scribe::rd_buf() {
   return staging_;
 }
 
@@ -147,7 +153,7 @@ void scribe::flush() {
   stream_.send_now(this);
 }
 
-bool scribe::consume(caf::execution_unit* context, const void* data, std::size_t n) {
+bool scribe::consume(cafx::execution_context* context, const void* data, std::size_t n) {
   if (cut_)
     return false;
   // The broker may release this object while it handles the data.
@@ -163,32 +169,40 @@ bool scribe::consume(caf::execution_unit* context, const void* data, std::size_t
   return take_payload(context, payload);
 }
 
-bool scribe::take_header(caf::execution_unit* context, const char* data, std::size_t n) {
+bool scribe::take_header(cafx::execution_context* context, const char* data, std::size_t n) {
   if (n != packet_header_bytes || !filter_.take_header(std::span<const char, packet_header_bytes>{data, n}))
     return reject();
-  header_.assign(data, data + n);
+  if (is_unrouted_) { // the peer has lost its older connection, and answers would go there
+    state_->connections.cut(peer(), true);
+    return false;
+  }
+  header_.clear();
+  cafx::append(header_, {data, n});
   if (filter_.payload_bytes() > 0) {
     expects_payload_ = true;
     await_bytes(filter_.payload_bytes());
     return true;
   }
-  std::vector<char> nothing;
+  cafx::byte_buffer nothing;
   if (filter_.take_payload(nothing) != packet_verdict::pass)
     return reject();
   staging_ = header_;
   return hand_to_broker(context);
 }
 
-bool scribe::take_payload(caf::execution_unit* context, std::vector<char>& payload) {
+bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& payload) {
   expects_payload_ = false;
   await_bytes(packet_header_bytes);
+  auto is_handshake = !peer();
   switch (filter_.take_payload(payload)) {
     case packet_verdict::cut: return reject();
     case packet_verdict::drop: ++state_->counters.dropped_packets; return true;
     case packet_verdict::pass: break;
   }
+  is_unrouted_ =
+    is_handshake && origin_.accepted && basp::dialect.replacing_flag == 0 && state_->connections.has_several(peer());
   for (auto i = 0; i < 4; ++i) // the filter may have shortened the payload
-    header_[4 + static_cast<std::size_t>(i)] = static_cast<char>((payload.size() >> (8 * (3 - i))) & 0xff);
+    cafx::chars(header_)[4 + static_cast<std::size_t>(i)] = static_cast<char>((payload.size() >> (8 * (3 - i))) & 0xff);
   staging_ = header_;
   if (!hand_to_broker(context))
     return false;
@@ -197,11 +211,11 @@ bool scribe::take_payload(caf::execution_unit* context, std::vector<char>& paylo
   auto going_on = hand_to_broker(context);
   staging_.swap(payload);
   if (payload.capacity() > kept_buffer_bytes)
-    std::vector<char>{}.swap(payload);
+    cafx::byte_buffer{}.swap(payload);
   return going_on;
 }
 
-bool scribe::hand_to_broker(caf::execution_unit* context) {
+bool scribe::hand_to_broker(cafx::execution_context* context) {
   peer_scope scope{channel_ ? &channel_->peer() : nullptr};
   return caf::io::scribe::consume(context, staging_.data(), staging_.size()) && !cut_ && !detached();
 }
@@ -212,9 +226,10 @@ bool scribe::reject() {
   return false;
 }
 
-bool scribe::take_wire(caf::execution_unit* context, std::span<const char> wire) {
+bool scribe::take_wire(cafx::execution_context* context, std::span<const char> wire) {
   auto was_open = channel_->is_open();
-  auto received = channel_->receive(wire, plain_, stream_.wr_buf());
+  auto received = channel_->receive(wire, plain_, wire_);
+  pass_wire();
   stream_.send_now(this); // also if this is the last output before the end
   if (!received)
     return distrust(received.error().message);
@@ -241,17 +256,17 @@ bool scribe::count_handshake(std::size_t wire_bytes) {
   return !cut_;
 }
 
-bool scribe::take_plain(caf::execution_unit* context, std::span<const char> plain) {
+bool scribe::take_plain(cafx::execution_context* context, std::span<const char> plain) {
   while (!plain.empty()) {
     auto whole = expects_payload_ ? filter_.payload_bytes() : packet_header_bytes;
     auto part = plain.first(std::min(plain.size(), whole - packet_.size()));
-    packet_.insert(packet_.end(), part.begin(), part.end());
+    cafx::append(packet_, part);
     plain = plain.subspan(part.size());
     if (packet_.size() < whole)
       return true;
     auto packet = std::exchange(packet_, {});
-    auto going_on =
-      expects_payload_ ? take_payload(context, packet) : take_header(context, packet.data(), packet.size());
+    auto going_on = expects_payload_ ? take_payload(context, packet)
+                                     : take_header(context, cafx::chars(packet).data(), packet.size());
     if (!going_on)
       return false;
     packet.clear();
@@ -261,13 +276,20 @@ bool scribe::take_plain(caf::execution_unit* context, std::span<const char> plai
   return true;
 }
 
+void scribe::pass_wire() {
+  cafx::append(stream_.wr_buf(), wire_);
+  wire_.clear();
+  free_if_large(wire_);
+}
+
 bool scribe::send_output() {
   if (!channel_->is_open())
     return output_.size() <= limits_->unproved_bytes_max
            || distrust("it is not authenticated, and too much output waits for it");
   if (output_.empty())
     return true;
-  auto sent = channel_->send(output_, stream_.wr_buf());
+  auto sent = channel_->send(cafx::chars(output_), wire_);
+  pass_wire();
   output_.clear();
   return sent.ok() || distrust(sent.error().message);
 }

@@ -63,11 +63,11 @@ public:
 
   void configure_read(caf::io::receive_policy::config policy) override;
   void ack_writes(bool enable) override;
-  std::vector<char>& wr_buf() override;
-  std::vector<char>& rd_buf() override;
+  cafx::byte_buffer& wr_buf() override;
+  cafx::byte_buffer& rd_buf() override;
   void flush() override;
 
-  bool consume(caf::execution_unit* context, const void* data, std::size_t n) override;
+  bool consume(cafx::execution_context* context, const void* data, std::size_t n) override;
   void graceful_shutdown() override;
   void remove_from_loop() override;
   void add_to_loop() override;
@@ -95,17 +95,18 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
-  bool take_header(caf::execution_unit* context, const char* data, std::size_t n);
-  bool take_payload(caf::execution_unit* context, std::vector<char>& payload);
+  bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
+  bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
   void await_bytes(std::size_t n);
-  bool hand_to_broker(caf::execution_unit* context);
+  bool hand_to_broker(cafx::execution_context* context);
   bool reject();
   void close_now();
 
-  bool take_wire(caf::execution_unit* context, std::span<const char> wire);
-  bool take_plain(caf::execution_unit* context, std::span<const char> plain);
+  bool take_wire(cafx::execution_context* context, std::span<const char> wire);
+  bool take_plain(cafx::execution_context* context, std::span<const char> plain);
   bool count_handshake(std::size_t wire_bytes);
   bool send_output();
+  void pass_wire();
   bool distrust(const std::string& why);
 
   caf::io::network::default_multiplexer& loop_;
@@ -113,14 +114,16 @@ private:
   socket_limits_ptr limits_;
   socket_stream stream_;
   packet_filter filter_;
-  std::vector<char> header_;  ///< Header of the packet that is being read.
-  std::vector<char> staging_; ///< Bytes that the base class passes to the broker.
+  cafx::byte_buffer header_;  ///< Header of the packet that is being read.
+  cafx::byte_buffer staging_; ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
   channel_ptr channel_;            ///< Null if the connection is not protected.
-  channel_bytes output_;           ///< Output of the broker that the channel has not encoded.
+  cafx::byte_buffer output_;       ///< Output of the broker that the channel has not encoded.
+  channel_bytes wire_;             ///< Bytes that the channel has encoded; empty between two calls.
   channel_bytes plain_;            ///< Bytes that the channel has decoded; empty between two calls.
-  std::vector<char> packet_;       ///< Decoded part of a packet.
+  cafx::byte_buffer packet_;       ///< Decoded part of a packet.
   std::size_t unproved_bytes_ = 0; ///< Bytes received before the channel was open.
+  bool is_unrouted_ = false;       ///< True if the broker has kept an older connection of the peer.
   bool launched_ = false;
   bool expects_payload_ = false;
   std::atomic<bool> cut_{false};

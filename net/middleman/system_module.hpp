@@ -1,4 +1,4 @@
-/// State of the network that exists once per actor system, as a module of CAF.
+/// State of the network that exists once per actor system.
 #pragma once
 
 #include <memory>
@@ -24,6 +24,9 @@ public:
   /// uses the peer's name.
   [[nodiscard]] bool may_introduce(const caf::node_id& peer, const scribe* asking) const;
 
+  /// True if `peer` has more than one connection.
+  [[nodiscard]] bool has_several(const caf::node_id& peer) const;
+
   /// Closes the connections to `peer`, except for the youngest one unless `all` is set.
   void cut(const caf::node_id& peer, bool all);
 
@@ -42,6 +45,9 @@ struct network_state {
 
 using network_state_ptr = std::shared_ptr<network_state>;
 
+/// Gives each system with this configuration a state and a unique node id. `raft` may be null.
+void add_network_state(caf::actor_system_config& config, const raft_config* raft);
+
 /// Returns the state of `system`, or null if `setup_network` has not prepared its configuration.
 network_state_ptr state_of(caf::actor_system& system);
 
@@ -50,28 +56,3 @@ network_state_ptr state_of(caf::actor_system& system);
 caf::node_id make_unique_node_id(const std::string& name);
 
 } // namespace kommander::net
-
-/// CAF 0.17 declares this class as a friend of its actor system, but does not define it. It can set the node id.
-namespace caf::net {
-
-class middleman final : public actor_system::module {
-public:
-  middleman(actor_system& system, const kommander::raft_config* raft);
-
-  void start() override;
-  void stop() override;
-  void init(actor_system_config& config) override;
-  id_t id() const override;
-  void* subtype_ptr() override;
-
-  /// Returns the library's module of `system`, or null.
-  static middleman* of(actor_system& system);
-
-  kommander::net::network_state_ptr state = std::make_shared<kommander::net::network_state>();
-
-private:
-  actor_system& system_;
-  const kommander::raft_config* raft_;
-};
-
-} // namespace caf::net

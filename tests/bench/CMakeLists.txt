@@ -6,4 +6,4 @@ add_executable(kommander-bench main.cpp balance.cpp cluster.cpp disk.cpp failove
 target_link_libraries(kommander-bench PRIVATE kommander_flags kommander_allocator kommander_testing kommander CLI11::CLI11 OpenSSL::SSL
                       RocksDB::rocksdb-shared)
 target_include_directories(kommander-bench PRIVATE "${PROJECT_SOURCE_DIR}")
-target_precompile_headers(kommander-bench REUSE_FROM kommander_precompiled)
+kommander_compile_as(kommander-bench actor)

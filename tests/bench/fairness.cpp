@@ -19,10 +19,10 @@ using waits = std::vector<double>;
 
 } // namespace kommander::bench
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::begin_counting)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::end_counting)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::waits)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::partition_id)
+KOMMANDER_LOCAL_MESSAGE(1100, kommander::bench::begin_counting)
+KOMMANDER_LOCAL_MESSAGE(1101, kommander::bench::end_counting)
+KOMMANDER_LOCAL_MESSAGE(1102, kommander::bench::waits)
+KOMMANDER_LOCAL_MESSAGE(1103, kommander::partition_id)
 
 namespace kommander::bench {
 
@@ -43,8 +43,9 @@ void propose_to(quiet_actor::stateful_pointer<quiet_state> self, const raft_acto
   self->request(node, caf::infinite, propose{where, "bench", bytes{std::string(128, 'q')}})
     .then(
       [=](const propose_result& x) {
-        if (self->state.counting && x.code == status::success)
-          self->state.microseconds.push_back(std::chrono::duration<double, std::micro>(clock::now() - begun).count());
+        if (cafx::state(self).counting && x.code == status::success)
+          cafx::state(self).microseconds.push_back(
+            std::chrono::duration<double, std::micro>(clock::now() - begun).count());
         self->delayed_send(self, pause, where);
       },
       [](const caf::error&) {});
@@ -58,9 +59,9 @@ quiet_actor::behavior_type quiet(quiet_actor::stateful_pointer<quiet_state> self
   return {
     [self](end_counting) {
       self->quit();
-      return std::move(self->state.microseconds);
+      return std::move(cafx::state(self).microseconds);
     },
-    [self](begin_counting) { self->state.counting = true; },
+    [self](begin_counting) { cafx::state(self).counting = true; },
     [=](partition_id where) { propose_to(self, node, where, pause); },
   };
 }

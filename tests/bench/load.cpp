@@ -18,9 +18,9 @@ struct stop_counting {};
 
 } // namespace kommander::bench
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::start_counting)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::stop_counting)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::load_figures)
+KOMMANDER_LOCAL_MESSAGE(1110, kommander::bench::start_counting)
+KOMMANDER_LOCAL_MESSAGE(1111, kommander::bench::stop_counting)
+KOMMANDER_LOCAL_MESSAGE(1112, kommander::bench::load_figures)
 
 namespace kommander::bench {
 
@@ -41,13 +41,13 @@ struct load_state {
 };
 
 void propose_next(load_actor::stateful_pointer<load_state> self) {
-  auto& state = self->state;
+  auto& state = cafx::state(self);
   auto begun = clock::now();
   partition_id where{1 + state.next++ % state.plan.partitions};
   self->request(state.node, caf::infinite, propose{where, "bench", std::vector<bytes>(state.plan.batch, state.payload)})
     .then(
       [self, begun](const propose_result& x) {
-        auto& st = self->state;
+        auto& st = cafx::state(self);
         if (st.counting && x.code == status::success) {
           ++st.figures.committed;
           st.figures.microseconds.push_back(std::chrono::duration<double, std::micro>(clock::now() - begun).count());
@@ -60,22 +60,22 @@ void propose_next(load_actor::stateful_pointer<load_state> self) {
 }
 
 load_actor::behavior_type load(load_actor::stateful_pointer<load_state> self, raft_actor node, load_plan plan) {
-  self->state.node = std::move(node);
-  self->state.plan = plan;
-  self->state.payload = bytes{std::string(plan.payload_bytes, 'p')};
-  self->state.figures.microseconds.reserve(std::size_t{1} << 20);
+  cafx::state(self).node = std::move(node);
+  cafx::state(self).plan = plan;
+  cafx::state(self).payload = bytes{std::string(plan.payload_bytes, 'p')};
+  cafx::state(self).figures.microseconds.reserve(std::size_t{1} << 20);
   for (std::size_t i = 0; i < plan.in_flight; ++i)
     propose_next(self);
   return {
     [self](stop_counting) {
-      self->state.counting = false;
-      self->state.figures.seconds = std::chrono::duration<double>(clock::now() - self->state.since).count();
+      cafx::state(self).counting = false;
+      cafx::state(self).figures.seconds = std::chrono::duration<double>(clock::now() - cafx::state(self).since).count();
       self->quit();
-      return std::move(self->state.figures);
+      return std::move(cafx::state(self).figures);
     },
     [self](start_counting) {
-      self->state.counting = true;
-      self->state.since = clock::now();
+      cafx::state(self).counting = true;
+      cafx::state(self).since = clock::now();
     },
   };
 }

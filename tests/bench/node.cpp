@@ -80,7 +80,7 @@ node_config::node_config(const bench_options& options, std::uint32_t node) {
   raft.client_port = options.client_port;
   set_timing(raft, options);
   kommander::setup(*this, raft);
-  set("scheduler.max-threads", options.threads);
+  cafx::set_number(*this, "scheduler.max-threads", options.threads);
 }
 
 void make_certificates(bench_options& options) {

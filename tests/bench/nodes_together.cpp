@@ -27,7 +27,7 @@ nodes_together::config::config(const bench_options& options, std::uint32_t parti
   raft.enable_quiescence = options.quiescence;
   raft.join_timeout = std::chrono::minutes{20};
   kommander::setup(*this, raft);
-  set("scheduler.max-threads", options.threads);
+  cafx::set_number(*this, "scheduler.max-threads", options.threads);
 }
 
 nodes_together::nodes_together(const bench_options& options, std::uint32_t partitions, std::string directory,

@@ -92,15 +92,15 @@ applied drop(keys_state& state, const drop_range& x) {
 divisible_state_machine::behavior_type keys(divisible_state_machine::stateful_pointer<keys_state> self,
                                             std::shared_ptr<key_counts> counts) {
   return {
-    [=](const apply_entries& x) { return take(self->state, *counts, x.partition, x.entries); },
+    [=](const apply_entries& x) { return take(cafx::state(self), *counts, x.partition, x.entries); },
     [](const get_durable_index&) { return durable_state{}; },
     [](const export_state&) -> caf::result<state_chunk> { return caf::make_error(caf::sec::runtime_error); },
-    [self](const end_export& x) { self->state.exports.erase(x.session); },
+    [self](const end_export& x) { cafx::state(self).exports.erase(x.session); },
     [](const import_state&) { return import_result{}; },
     [](const abort_import&) {},
-    [self](const export_range& x) { return give(self->state, x); },
-    [self](const import_range& x) { return put(self->state, x); },
-    [self](const drop_range& x) { return drop(self->state, x); },
+    [self](const export_range& x) { return give(cafx::state(self), x); },
+    [self](const import_range& x) { return put(cafx::state(self), x); },
+    [self](const drop_range& x) { return drop(cafx::state(self), x); },
   };
 }
 
@@ -132,8 +132,8 @@ struct end_writing {};
 
 } // namespace kommander::bench
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::write_on)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::bench::end_writing)
+KOMMANDER_LOCAL_MESSAGE(1120, kommander::bench::write_on)
+KOMMANDER_LOCAL_MESSAGE(1121, kommander::bench::end_writing)
 
 namespace kommander::bench {
 
@@ -142,10 +142,10 @@ namespace {
 using writers_actor = cafx::typed<bool(end_writing), void(write_on)>;
 
 void write_one(writers_actor::stateful_pointer<writers_state> self) {
-  auto key = "w" + std::to_string(self->state.next++) + "/k";
-  auto to = self->state.halves[route_key(key) > key_hash_max / 2 ? 1 : 0];
+  auto key = "w" + std::to_string(cafx::state(self).next++) + "/k";
+  auto to = cafx::state(self).halves[route_key(key) > key_hash_max / 2 ? 1 : 0];
   auto begun = clock::now();
-  ++self->state.open;
+  ++cafx::state(self).open;
   auto ended = [=](bool success) {
     if (success) {
       to->acknowledged.push_back(key);
@@ -153,11 +153,11 @@ void write_one(writers_actor::stateful_pointer<writers_state> self) {
     } else {
       ++to->refused;
     }
-    if (--self->state.open == 0 && self->state.ending)
-      self->state.ended.deliver(true);
+    if (--cafx::state(self).open == 0 && cafx::state(self).ending)
+      cafx::state(self).ended.deliver(true);
   };
   self
-    ->request(self->state.client, caf::infinite,
+    ->request(cafx::state(self).client, caf::infinite,
               client_write{key, "put", bytes{key + "=" + std::string(value_bytes, 'v')}})
     .then([=](const client_write_result& x) { ended(x.result.code == status::success); },
           [=](const caf::error&) { ended(false); });
@@ -165,23 +165,23 @@ void write_one(writers_actor::stateful_pointer<writers_state> self) {
 
 writers_actor::behavior_type writers(writers_actor::stateful_pointer<writers_state> self, const client_actor& client,
                                      std::shared_ptr<half> low, std::shared_ptr<half> high) {
-  self->state.client = client;
-  self->state.halves[0] = std::move(low);
-  self->state.halves[1] = std::move(high);
+  cafx::state(self).client = client;
+  cafx::state(self).halves[0] = std::move(low);
+  cafx::state(self).halves[1] = std::move(high);
   self->send(self, write_on{});
   return {
     [self](end_writing) {
-      self->state.ending = true;
-      self->state.ended = self->make_response_promise<caf::typed_response_promise<bool>>();
-      if (self->state.open == 0)
-        self->state.ended.deliver(true);
-      return self->state.ended;
+      cafx::state(self).ending = true;
+      cafx::state(self).ended = self->make_response_promise<caf::typed_response_promise<bool>>();
+      if (cafx::state(self).open == 0)
+        cafx::state(self).ended.deliver(true);
+      return cafx::state(self).ended;
     },
     [self](write_on) {
-      if (self->state.ending)
+      if (cafx::state(self).ending)
         return;
-      auto due = std::chrono::duration<double>(clock::now() - self->state.begun).count() * writes_per_second;
-      while (static_cast<double>(self->state.next) < due)
+      auto due = std::chrono::duration<double>(clock::now() - cafx::state(self).begun).count() * writes_per_second;
+      while (static_cast<double>(cafx::state(self).next) < due)
         write_one(self);
       self->delayed_send(self, std::chrono::milliseconds{1}, write_on{});
     },

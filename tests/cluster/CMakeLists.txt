@@ -3,7 +3,7 @@ set(kommander_virtual_time ON) # except for the suites with ALONE
 add_library(cluster_fixture OBJECT journal.cpp virtual_cluster.cpp)
 target_link_libraries(cluster_fixture PRIVATE kommander_flags PUBLIC kommander)
 target_include_directories(cluster_fixture PUBLIC "${PROJECT_SOURCE_DIR}")
-target_precompile_headers(cluster_fixture REUSE_FROM kommander_precompiled)
+kommander_compile_as(cluster_fixture actor_test)
 
 # Clusters of applications that keep data by key, and one that keeps and exports its state.
 add_library(keyed_fixture OBJECT keyed_cluster.cpp keyed_store.cpp)
@@ -11,7 +11,7 @@ add_library(vault_fixture OBJECT vault.cpp)
 foreach(fixture keyed_fixture vault_fixture)
   target_link_libraries(${fixture} PRIVATE kommander_flags PUBLIC kommander)
   target_include_directories(${fixture} PUBLIC "${PROJECT_SOURCE_DIR}")
-  target_precompile_headers(${fixture} REUSE_FROM kommander_precompiled)
+  kommander_compile_as(${fixture} actor_test)
 endforeach()
 
 kommander_suite(cluster_replication SOURCES replication_test.cpp LINK cluster_fixture kommander)

@@ -87,7 +87,7 @@ CAF_TEST(an actor gets only successful answers and errors with an outcome) {
   CAF_CHECK(written.get_future().get().index);
   auto why = refused.get_future().get();
   CAF_CHECK(outcome(why) == proposal_outcome::not_applied);
-  CAF_CHECK_NOT_EQUAL(system.render(why).find("partition 77"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(cafx::describe(system, why).find("partition 77"), std::string::npos);
 }
 
 CAF_TEST(each request is answered once and keeps the error of its receiver) {

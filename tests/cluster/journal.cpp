@@ -6,7 +6,7 @@ struct open_gate {};
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(open_gate)
+KOMMANDER_LOCAL_MESSAGE(1130, open_gate)
 
 namespace cluster_test {
 

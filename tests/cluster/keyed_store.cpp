@@ -142,20 +142,21 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     [=](const get_durable_index& x) { return durable_state{disk->states[x.partition].index}; },
     [=](const export_state& x) {
       if (x.cursor.empty())
-        self->state.exports[{x.partition, x.session}] = whole(disk->states[x.partition]);
-      return part_of(self->state.exports.at({x.partition, x.session}), x.cursor, x.bytes_max);
+        cafx::state(self).exports[{x.partition, x.session}] = whole(disk->states[x.partition]);
+      return part_of(cafx::state(self).exports.at({x.partition, x.session}), x.cursor, x.bytes_max);
     },
     [=](const end_export& x) {
-      self->state.exports.erase({x.partition, x.session});
+      cafx::state(self).exports.erase({x.partition, x.session});
     },
-    [=](const import_state& x) { return put(*disk, self->state, x); },
-    [=](const abort_import& x) { self->state.staged.erase(x.partition); },
+    [=](const import_state& x) { return put(*disk, cafx::state(self), x); },
+    [=](const abort_import& x) { cafx::state(self).staged.erase(x.partition); },
     [=](const export_range& x) -> caf::result<state_chunk> {
       if (watch->refuse_export)
         return caf::make_error(caf::sec::runtime_error, "not today");
       if (x.cursor.empty())
-        self->state.exports[{x.what.source, x.session}] = lines_of(moving_part(disk->states[x.what.source], x.what));
-      return part_of(self->state.exports.at({x.what.source, x.session}), x.cursor, x.bytes_max);
+        cafx::state(self).exports[{x.what.source, x.session}] =
+          lines_of(moving_part(disk->states[x.what.source], x.what));
+      return part_of(cafx::state(self).exports.at({x.what.source, x.session}), x.cursor, x.bytes_max);
     },
     [=](const import_range& x) {
       ++watch->imports;

@@ -102,7 +102,7 @@ struct node {
 
 caf::actor_system_config& prepared(caf::actor_system_config& config) {
   setup(config);
-  config.set("scheduler.policy", caf::atom("testing"));
+  testing::use_virtual_time(config);
   return config;
 }
 
@@ -112,7 +112,7 @@ struct client_task {
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(client_task)
+KOMMANDER_LOCAL_MESSAGE(1140, client_task)
 
 namespace {
 

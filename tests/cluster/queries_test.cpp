@@ -78,7 +78,7 @@ CAF_TEST(a query ends although the state machine hangs) {
         return {[](const apply_entries&) { return applied{}; },
                 [self](const machine_query&) {
                   auto never = self->make_response_promise<caf::typed_response_promise<machine_answer>>();
-                  self->state.push_back(never);
+                  cafx::state(self).push_back(never);
                   return never;
                 }};
       });

@@ -24,7 +24,7 @@ struct dashboard {
 using dashboard_ptr = std::shared_ptr<dashboard>;
 
 /// `flush` sends the delayed answers, because only the actor itself may use its promises.
-using slow_listener = status_listener::extend<caf::reacts_to<caf::flush_atom>>;
+using slow_listener = cafx::extended<status_listener, void(caf::flush_atom)>;
 
 slow_listener::behavior_type listener(slow_listener::pointer self, dashboard_ptr to) {
   return {
@@ -125,11 +125,11 @@ CAF_TEST(a listener that does not answer gets only the latest status later) {
     cluster.propose_surely(p, "meanwhile");
   cluster.scheduler.run_for(1s);
   CAF_CHECK_EQUAL(slow->got.size(), 1u);
-  caf::anon_send(handle, caf::flush_atom::value);
+  caf::anon_send(handle, caf::flush_atom_v);
   cluster.scheduler.run_for(200ms);
   CAF_REQUIRE_EQUAL(slow->got.size(), 2u);
   CAF_CHECK(slow->got[1].partitions[1].last >= slow->got[0].partitions[1].last + 20);
-  caf::anon_send(handle, caf::flush_atom::value);
+  caf::anon_send(handle, caf::flush_atom_v);
   cluster.scheduler.settle();
 }
 

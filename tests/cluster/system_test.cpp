@@ -34,7 +34,7 @@ machine_handle spawn_mute(caf::actor_system& system) {
     auto take = [self](partition_id where) -> caf::result<applied> {
       if (where)
         return applied{};
-      return self->state.emplace_back(self->make_response_promise<applied>());
+      return cafx::state(self).emplace_back(self->make_response_promise<applied>());
     };
     return {[=](const apply_entries& x) { return take(x.partition); }};
   });

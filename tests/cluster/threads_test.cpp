@@ -70,8 +70,8 @@ using load_actor = cafx::typed<std::vector<acknowledged>(run_load)>;
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(run_load)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(std::vector<acknowledged>)
+KOMMANDER_LOCAL_MESSAGE(1150, run_load)
+KOMMANDER_LOCAL_MESSAGE(1151, std::vector<acknowledged>)
 
 namespace {
 

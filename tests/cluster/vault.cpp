@@ -63,15 +63,15 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
     [=](const get_durable_index& x) { return durable_state{disk->states[x.partition].index}; },
     [=](const export_state& x) -> caf::result<state_chunk> {
       if (watch->mute_export)
-        return self->state.unanswered.emplace_back(self->make_response_promise<state_chunk>());
-      return give(*disk, *watch, self->state, x);
+        return cafx::state(self).unanswered.emplace_back(self->make_response_promise<state_chunk>());
+      return give(*disk, *watch, cafx::state(self), x);
     },
     [=](const end_export& x) {
-      if (self->state.exports.erase(x.session) > 0)
+      if (cafx::state(self).exports.erase(x.session) > 0)
         --watch->open_exports;
     },
-    [=](const import_state& x) { return put(*disk, *watch, self->state, x); },
-    [=](const abort_import& x) { self->state.staged.erase(x.partition); },
+    [=](const import_state& x) { return put(*disk, *watch, cafx::state(self), x); },
+    [=](const abort_import& x) { cafx::state(self).staged.erase(x.partition); },
   };
 }
 

@@ -1,4 +1,4 @@
-kommander_suite(fuzz_network SOURCES network_fuzz_test.cpp allocation.cpp TIMEOUT 900)
+kommander_suite(fuzz_network OPTIMIZED SOURCES network_fuzz_test.cpp allocation.cpp TIMEOUT 900)
 
 # kommander_fuzzer(<name> SOURCES <file>... [LINK <target>...])
 # A libFuzzer program fuzz-<name> of targets/<name>.cpp and just the sources that it tests, so that all of them are
@@ -18,14 +18,20 @@ endfunction()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(encoding actors/common/encoding.cpp actors/common/hash.cpp actors/common/types.cpp
       actors/common/status.cpp)
+  set(vocabulary messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp common/log.cpp)
+  list(TRANSFORM vocabulary PREPEND "${PROJECT_SOURCE_DIR}/actors/")
+  add_library(fuzz_caf STATIC EXCLUDE_FROM_ALL ${vocabulary})
+  target_include_directories(fuzz_caf PRIVATE "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
+  target_compile_options(fuzz_caf PRIVATE -g1 -Wno-deprecated-declarations)
+  target_link_libraries(fuzz_caf PUBLIC CAF::core CAF::io spdlog::spdlog)
   kommander_fuzzer(records SOURCES wal/format/record.cpp ${encoding} LINK xxHash::xxhash)
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
-                   ${encoding}
-                   LINK CAF::core CAF::io OpenSSL::Crypto xxHash::xxhash)
+                   net/middleman/basp_${kommander_basp}.cpp ${encoding}
+                   LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
   kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/request_head.cpp net/http/values.cpp
                    net/security/keys.cpp actors/messages/messages.cpp actors/common/address.cpp actors/common/base64.cpp
                    actors/common/config.cpp actors/common/partition_map.cpp ${encoding}
-                   LINK CppHttplib::CppHttplib nlohmann_json::nlohmann_json CAF::core OpenSSL::SSL OpenSSL::Crypto
+                   LINK CppHttplib::CppHttplib nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp
                    net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp

@@ -105,8 +105,7 @@ CAF_TEST(a million changed frames are errors or valid frames) {
       seed = writer.bytes_of(random_frame(generator));
     auto input = spoiler.spoil(seed);
     frame x;
-    caf::binary_deserializer source{system, input.data(), input.size()};
-    if (source(x))
+    if (!cafx::load(&system, input, x))
       ++errors;
     else if (!is_sound(x))
       ++unsound;
@@ -129,7 +128,8 @@ CAF_TEST(a million changed packets pass the filter only as frames for the gatewa
   auto peer = make_unique_node_id("");
   auto handshake = writer.packet(basp_type::client_handshake, writer.bytes_of(peer));
   packet_filter greeted{system, limits, true, {}};
-  std::vector<char> content(handshake.begin() + packet_header_bytes, handshake.end());
+  cafx::byte_buffer content;
+  cafx::append(content, std::span{handshake}.subspan(packet_header_bytes));
   CAF_REQUIRE(greeted.take_header(std::span<const char, packet_header_bytes>{handshake.data(), packet_header_bytes}));
   CAF_REQUIRE(greeted.take_payload(content) == packet_verdict::pass);
   std::size_t passed = 0;
@@ -146,7 +146,8 @@ CAF_TEST(a million changed packets pass the filter only as frames for the gatewa
     if (input.size() < packet_header_bytes)
       continue;
     packet_filter filter{greeted};
-    std::vector<char> payload(input.begin() + packet_header_bytes, input.end());
+    cafx::byte_buffer payload;
+    cafx::append(payload, std::span{input}.subspan(packet_header_bytes));
     if (!filter.take_header(std::span<const char, packet_header_bytes>{input.data(), packet_header_bytes})
         || filter.take_payload(payload) != packet_verdict::pass) {
       ++held_back;
@@ -156,9 +157,9 @@ CAF_TEST(a million changed packets pass the filter only as frames for the gatewa
     if (input[0] != static_cast<char>(basp_type::direct_message))
       continue;
     caf::message x;
-    caf::binary_deserializer source{system, payload.data() + 1, payload.size() - 1};
     // CAF creates an empty message if it cannot read one.
-    if (!source(x) && !x.empty() && !x.match_elements<frame>())
+    if (cafx::load(&system, cafx::chars(payload).subspan(net::basp::dialect.stages_bytes), x) && !x.empty()
+        && !x.match_elements<frame>())
       ++foreign;
   }
   CAF_CHECK_GREATER(passed, 0u);

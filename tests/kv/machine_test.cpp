@@ -91,7 +91,7 @@ public:
     Answer result;
     self_->request(to, caf::infinite, std::move(question))
       .receive([&](Answer& answer) { result = std::move(answer); },
-               [&](const caf::error& why) { CAF_FAIL(system_.render(why)); });
+               [&](const caf::error& why) { CAF_FAIL(cafx::describe(system_, why)); });
     return result;
   }
 

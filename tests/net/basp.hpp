@@ -8,6 +8,7 @@
 #include <caf/io/basp/header.hpp>
 #include <caf/io/basp/message_type.hpp>
 
+#include "net/middleman/basp.hpp"
 #include "tests/net/raw_socket.hpp"
 
 namespace kommander::test {
@@ -23,11 +24,7 @@ public:
 
   template <class... Ts>
   std::string bytes_of(Ts... xs) const {
-    std::vector<char> buffer;
-    caf::binary_serializer sink{system_, buffer};
-    if (sink(xs...))
-      return {};
-    return {buffer.begin(), buffer.end()};
+    return cafx::save(&system_, xs...);
   }
 
   std::string header(basp_type type, std::uint32_t payload_bytes, std::uint64_t data = 0, std::uint64_t source = 0,
@@ -42,12 +39,26 @@ public:
 
   /// Returns the payload of a `direct_message`: no stages, and the content.
   std::string content(const caf::message& x) const {
-    return bytes_of(std::vector<caf::strong_actor_ptr>{}, x);
+    return std::string(net::basp::dialect.stages_bytes, '\0') + bytes_of(x);
   }
 
-  /// A message with the type name `type` and the bytes `raw`.
-  std::string content(const std::string& type, const std::string& raw) const {
-    return std::string(1, '\0') + bytes_of(std::uint16_t{0}, type) + raw;
+  /// Returns the bytes of a message with elements of these types, up to the first element.
+  template <class... Ts>
+  std::string head_of() const {
+    auto whole = bytes_of(caf::make_message(Ts{}...));
+    return whole.substr(0, whole.size() - bytes_of(Ts{}...).size());
+  }
+
+  /// The same as a payload, with `raw` in place of the elements.
+  template <class... Ts>
+  std::string content_of(const std::string& raw) const {
+    return std::string(net::basp::dialect.stages_bytes, '\0') + head_of<Ts...>() + raw;
+  }
+
+  /// Returns the bytes of an error up to its message. They end with the category.
+  std::string error_head() const {
+    auto whole = bytes_of(caf::make_error(caf::sec::runtime_error));
+    return whole.substr(0, whole.size() - bytes_of(caf::message{}).size());
   }
 
   /// An ordinary asynchronous message to `destination`.
@@ -71,13 +82,11 @@ public:
       self_{std::move(as)} {
     auto header = socket_.receive(caf::io::basp::header_size);
     caf::io::basp::header parsed;
-    caf::binary_deserializer source{system, header.data(), header.size()};
-    if (source(parsed))
+    if (!cafx::load(&system, header, parsed))
       return;
     auto payload = socket_.receive(parsed.payload_len);
-    caf::binary_deserializer rest{system, payload.data(), payload.size()};
     std::vector<std::string> applications;
-    if (rest(server_, applications, published_))
+    if (!cafx::load(&system, payload, server_, applications, published_))
       return;
     accepted_ = socket_.send(writer_.packet(basp_type::client_handshake, writer_.bytes_of(self_)));
   }

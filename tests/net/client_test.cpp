@@ -318,11 +318,11 @@ CAF_TEST(what kills a stock node does no harm here either) {
   basp_client attacker{client, where, net::make_unique_node_id("")};
   CAF_REQUIRE(attacker.accepted());
   std::string four_gibibytes{"\xff\xff\xff\xff\x0f", 5};
-  attacker.socket().send(writer.message(attacker.published(), writer.content("@<>+@charbuf", four_gibibytes)));
+  attacker.socket().send(writer.message(attacker.published(), writer.content_of<cafx::byte_buffer>(four_gibibytes)));
   // A proposal that claims to have four billion payloads.
-  attacker.socket().send(writer.message(
-    attacker.published(),
-    writer.content("@<>+kommander::propose", writer.bytes_of(partition_id{1}, std::string{"T"}) + four_gibibytes)));
+  attacker.socket().send(
+    writer.message(attacker.published(),
+                   writer.content_of<propose>(writer.bytes_of(partition_id{1}, std::string{"T"}) + four_gibibytes)));
   attacker.socket().send(writer.header(basp_type::client_handshake, 0));
   CAF_CHECK(attacker.socket().await_close());
   raw_socket silent{where};

@@ -1,7 +1,7 @@
 /// Peer with a correct handshake. Its further behaviour is up to the test.
 #pragma once
 
-#include <caf/defaults.hpp>
+#include <caf/io/basp/version.hpp>
 
 #include "net/codec/frame.hpp"
 #include "net/middleman/gateway.hpp"
@@ -23,9 +23,9 @@ public:
   /// Accepts a connection and sends a handshake. The connection stays open until the next call or the end.
   void accept() {
     socket_ = std::make_unique<raw_socket>(listener_.accept());
-    auto payload = writer_.bytes_of(net::make_unique_node_id(""), caf::defaults::middleman::app_identifiers,
+    auto payload = writer_.bytes_of(net::make_unique_node_id(""), std::vector<std::string>{"generic-caf-app"},
                                     caf::actor_id{5}, net::gateway_interface());
-    socket_->send(writer_.packet(basp_type::server_handshake, payload, 3)); // BASP's own version
+    socket_->send(writer_.packet(basp_type::server_handshake, payload, caf::io::basp::version));
   }
 
   /// Accepts a connection without an answer, and waits until the other side closes it. False if it does not.
@@ -39,19 +39,18 @@ public:
     for (;;) {
       auto head = socket_->receive(caf::io::basp::header_size);
       caf::io::basp::header header;
-      caf::binary_deserializer source{system_, head.data(), head.size()};
       frame nothing;
       nothing.kind = net::frame_kind::refusal;
-      if (source(header))
+      if (!cafx::load(&system_, head, header))
         return nothing;
       auto payload = socket_->receive(header.payload_len);
-      if (header.operation != basp_type::direct_message || payload.find("kommander::frame") == std::string::npos)
+      if (header.operation != basp_type::direct_message || !payload.starts_with(writer_.content_of<frame>("")))
         continue;
       if (header.source_actor != 0)
         gateway_ = header.source_actor;
       caf::message content;
-      caf::binary_deserializer rest{system_, payload.data() + 1, payload.size() - 1};
-      if (rest(content) || !content.match_elements<frame>())
+      if (!cafx::load(&system_, std::span{payload}.subspan(net::basp::dialect.stages_bytes), content)
+          || !content.match_elements<frame>())
         return nothing;
       return content.get_as<frame>(0);
     }

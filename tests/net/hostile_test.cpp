@@ -85,8 +85,8 @@ struct fixture {
   }
 
   /// The same for a message to the gateway.
-  bool message_is_dropped(const std::string& type, const std::string& raw) {
-    return is_dropped([&](basp_client& x) { return writer.message(x.published(), writer.content(type, raw)); });
+  bool message_is_dropped(const std::string& content) {
+    return is_dropped([&](basp_client& x) { return writer.message(x.published(), content); });
   }
 
   test_node one;
@@ -135,15 +135,16 @@ CAF_TEST(more than the two handshakes that CAF sends are cut) {
 
 CAF_TEST(messages of types that are not ours are dropped) {
   std::string nested;
+  auto level = '\0' + writer.head_of<std::string, caf::message>();
   for (auto i = 0; i < 40'000; ++i)
-    nested += writer.bytes_of(std::uint16_t{0}, std::string{"@<>+@message"});
-  CAF_CHECK(message_is_dropped("@<>+@message", nested));
+    nested += level;
+  CAF_CHECK(message_is_dropped(writer.content_of<std::string, caf::message>(nested)));
   std::string four_gibibytes{"\xff\xff\xff\xff\x0f", 5};
-  CAF_CHECK(message_is_dropped("@<>+@charbuf", four_gibibytes));
-  CAF_CHECK(message_is_dropped("@<>+std::vector<caf::byte>", four_gibibytes));
-  CAF_CHECK(message_is_dropped("@<>+@str+kommander::frame", four_gibibytes));
-  CAF_CHECK(message_is_dropped("@<>", ""));
-  CAF_CHECK(message_is_dropped("@<>+kommander::stop", ""));
+  CAF_CHECK(message_is_dropped(writer.content_of<cafx::byte_buffer>(four_gibibytes)));
+  CAF_CHECK(message_is_dropped(writer.content_of<std::vector<caf::actor>>(four_gibibytes)));
+  CAF_CHECK(message_is_dropped(writer.content_of<std::string, frame>(four_gibibytes)));
+  CAF_CHECK(message_is_dropped(writer.content({})));
+  CAF_CHECK(message_is_dropped(writer.content_of<stop>("")));
   CAF_CHECK(
     is_cut_after_handshake(writer.header(basp_type::direct_message, std::uint32_t{3} << 20, basp_writer::normal)));
 }
@@ -166,9 +167,9 @@ CAF_TEST(frames to any other actor are dropped) {
 }
 
 CAF_TEST(messages to actors by their name are dropped) {
-  for (const auto* name : {"SpawnServ", "ConfigServ", "StreamServ"}) {
+  // "ConfigServ" and "SpawnServ" are numbers in CAF 1.x, and packed letters in CAF 0.17.
+  for (std::uint64_t destination : {1ull, 2ull, 0xf374cebbac76adfbull, 0x3ddd66f3376adfbull}) {
     auto content = writer.content(caf::make_message(caf::get_atom_v, std::string{"*"}));
-    auto destination = static_cast<std::uint64_t>(caf::atom_from_string(name));
     CAF_CHECK(is_dropped([&](basp_client&) {
       return writer.packet(basp_type::direct_message, content, basp_writer::normal, 0, destination,
                            caf::io::basp::header::named_receiver_flag);
@@ -177,7 +178,7 @@ CAF_TEST(messages to actors by their name are dropped) {
 }
 
 CAF_TEST(message ids of streams and of answered requests are cut) {
-  auto content = writer.content("@<>", "");
+  auto content = writer.content({});
   for (auto bit : {61, 62})
     CAF_CHECK(is_cut_after_handshake(
       writer.packet(basp_type::direct_message, content, (std::uint64_t{1} << bit) | basp_writer::normal, 0, 1)));
@@ -193,14 +194,13 @@ CAF_TEST(answers without a request are dropped) {
 
 CAF_TEST(messages for other nodes are cut) {
   auto client = connect();
-  auto payload = writer.bytes_of(client.self(), one.system().node(), std::vector<caf::strong_actor_ptr>{},
-                                 caf::make_message(frame{}));
+  auto payload = writer.bytes_of(client.self(), one.system().node()) + writer.content(caf::make_message(frame{}));
   client.socket().send(writer.packet(basp_type::routed_message, payload, basp_writer::normal, 0, 1));
   CAF_CHECK(client.socket().await_close());
 }
 
 CAF_TEST(the identity of a node that is here cannot be taken over) {
-  for (auto flags : {std::uint8_t{0}, caf::io::basp::header::select_connection_flag}) {
+  for (auto flags : {std::uint8_t{0}, net::basp::dialect.replacing_flag}) {
     auto claim = writer.packet(basp_type::client_handshake, writer.bytes_of(one.system().node()), 0, 0, 0, flags);
     CAF_CHECK(is_cut(claim));
   }
@@ -238,6 +238,29 @@ CAF_TEST(frames with wrong numbers are refused and the link goes on) {
   CAF_CHECK(two.await(node_1, [=](const link_status& s) { return s.frames_refused == refused + 1; }));
 }
 
+CAF_TEST(frames without a sender that cannot be read do no harm) {
+  auto client = connect();
+  auto refused = two.status(node_1).frames_refused;
+  frame valid;
+  valid.cluster = "test";
+  valid.sender = node_1;
+  valid.receiver = node_2;
+  auto whole = writer.content(caf::make_message(valid));
+  for (const auto& content : {whole.substr(0, whole.size() - 9), writer.content(caf::make_message(frame{})), whole})
+    client.socket().send(writer.message(client.published(), content));
+  CAF_CHECK(two.await(node_1, [=](const link_status& link) { return link.frames_refused == refused + 1; }));
+}
+
+CAF_TEST(an error of any category can be printed) {
+  auto head = writer.error_head();
+  std::size_t printed = 0;
+  for (auto category = 0; category < 256; ++category) {
+    head.back() = static_cast<char>(category);
+    printed += cafx::describe(attacker, net::basp::read_bare_error(head).value()).empty() ? 0 : 1;
+  }
+  CAF_CHECK_EQUAL(printed, 256u);
+}
+
 CAF_TEST(watching an actor that is not offered and errors with content do no harm) {
   CAF_CHECK(is_dropped([&](basp_client& x) {
     return writer.packet(basp_type::monitor_message, writer.bytes_of(x.self(), x.server()), 0, 0, 3);
@@ -246,9 +269,8 @@ CAF_TEST(watching an actor that is not offered and errors with content do no har
     writer.packet(basp_type::monitor_message, writer.bytes_of(one.system().node(), two.system().node()), 0, 0, 3)));
   // An error may carry a message of any type: it must not be read.
   auto client = connect();
-  auto payload = writer.bytes_of(client.self(), client.server(), std::uint8_t{1}, caf::atom("system"), std::uint16_t{0},
-                                 std::string{"@<>+@charbuf"})
-                 + std::string{"\xff\xff\xff\xff\x0f", 5};
+  auto payload = writer.bytes_of(client.self(), client.server()) + writer.error_head()
+                 + writer.head_of<cafx::byte_buffer>() + std::string{"\xff\xff\xff\xff\x0f", 5};
   client.socket().send(writer.packet(basp_type::down_message, payload, 0, 77, 0));
   auto same = writer.packet(basp_type::client_handshake, writer.bytes_of(client.self()));
   client.socket().send(

@@ -39,14 +39,12 @@ public:
   explicit impostor(channel_socket& socket) : socket_{socket} {
     auto header = socket_.receive(caf::io::basp::header_size);
     caf::io::basp::header parsed;
-    caf::binary_deserializer source{system_, header.data(), header.size()};
-    if (source(parsed))
+    if (!cafx::load(&system_, header, parsed))
       return;
     auto payload = socket_.receive(parsed.payload_len);
-    caf::binary_deserializer rest{system_, payload.data(), payload.size()};
     caf::node_id server;
     std::vector<std::string> applications;
-    if (rest(server, applications, gateway_))
+    if (!cafx::load(&system_, payload, server, applications, gateway_))
       return;
     accepted_ =
       socket_.send(writer_.packet(basp_type::client_handshake, writer_.bytes_of(net::make_unique_node_id(""))));

@@ -9,7 +9,8 @@
 
 #include "kommander/transport.hpp"
 
-#include <caf/scheduler/test_coordinator.hpp>
+#include "kommander/testing/virtual_scheduler.hpp"
+
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
@@ -59,16 +60,12 @@ struct virtual_system {
   ~virtual_system() {
     for (auto& x : links)
       caf::anon_send_exit(x, caf::exit_reason::kill);
-    scheduler().run();
+    scheduler.settle();
   }
 
   caf::actor_system_config& config() {
-    config_.set("scheduler.policy", caf::atom("testing"));
+    testing::use_virtual_time(config_);
     return config_;
-  }
-
-  caf::scheduler::test_coordinator& scheduler() {
-    return dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler());
   }
 
   peer_link open(node& from, node_id to) {
@@ -78,27 +75,25 @@ struct virtual_system {
 
   void send(const peer_link& link, raft_message x) {
     caf::anon_send(link, link_send{{std::move(x)}});
-    scheduler().run();
+    scheduler.settle();
   }
 
   void pass(milliseconds time) {
-    for (auto i = milliseconds{0}; i < time; i += milliseconds{1}) {
-      scheduler().advance_time(milliseconds{1});
-      scheduler().run();
-    }
+    scheduler.run_for(time);
   }
 
   link_status status(const peer_link& link) {
     link_status result;
     caf::scoped_actor self{system};
     auto request = self->request(link, caf::infinite, get_link_status{});
-    scheduler().run();
+    scheduler.settle();
     request.receive([&](const link_status& x) { result = x; }, [](const caf::error&) {});
     return result;
   }
 
   caf::actor_system_config config_;
   caf::actor_system system;
+  testing::virtual_scheduler scheduler{system, 1};
   std::vector<peer_link> links;
 };
 

@@ -1,1 +1,2 @@
-kommander_suite(own_types SOURCES own_types_test.cpp host.cpp)
+# OPTIMIZED, because the precompiled header of other suites includes the library before the application's types.
+kommander_suite(own_types OPTIMIZED SOURCES own_types_test.cpp host.cpp)

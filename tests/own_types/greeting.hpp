@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <string>
 
+#include "kommander/detail/caf/inspect.hpp" // has no type ids
+
 namespace my_app {
 
 struct greeting {
@@ -19,13 +21,13 @@ struct farewell {
 };
 
 template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, greeting& x) {
-  return f(caf::meta::type_name("greeting"), x.text, x.number);
+auto inspect(Inspector& f, greeting& x) {
+  return kommander::cafx::inspect_each(f, x.text, x.number);
 }
 
 template <class Inspector>
-typename Inspector::result_type inspect(Inspector& f, farewell& x) {
-  return f(caf::meta::type_name("farewell"), x.text);
+auto inspect(Inspector& f, farewell& x) {
+  return kommander::cafx::inspect_each(f, x.text);
 }
 
 } // namespace my_app

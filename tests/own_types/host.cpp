@@ -15,7 +15,7 @@ struct app_config : caf::actor_system_config {
   app_config() {
     load<caf::io::middleman>();
     setup(*this);
-    add_message_types<caf::id_block::my_app>();
+    kommander::cafx::add_types<caf::id_block::my_app>(*this);
   }
 };
 
@@ -92,7 +92,7 @@ std::uint16_t host::greeter() const {
 std::string host::greet(std::uint16_t greeter) {
   auto target = state_->system.middleman().remote_actor("127.0.0.1", greeter);
   if (!target)
-    return state_->system.render(target.error());
+    return cafx::describe(state_->system, target.error());
   return state_->ask<my_app::farewell>(*target, my_app::greeting{"hello", 1}).text;
 }
 

@@ -18,7 +18,7 @@ namespace {
 struct app_config : caf::actor_system_config {
   app_config() {
     load<caf::io::middleman>();
-    add_message_types<caf::id_block::my_app>();
+    kommander::cafx::add_types<caf::id_block::my_app>(*this);
     setup(*this);
   }
 };
@@ -43,7 +43,7 @@ CAF_TEST(two systems exchange messages of the application and of the library) {
   auto greeter = system.middleman().remote_actor("127.0.0.1", other.greeter());
   CAF_REQUIRE(greeter);
   caf::scoped_actor self{system};
-  auto failed = [&](const caf::error& x) { CAF_FAIL(system.render(x)); };
+  auto failed = [&](const caf::error& x) { CAF_FAIL(cafx::describe(system, x)); };
   for (std::uint32_t i = 1; i <= 3; ++i) {
     self->request(*node, caf::infinite, wait_for_leader{partition_id{1}}).receive([](const leader_result&) {}, failed);
     self->request(*node, caf::infinite, propose{partition_id{1}, "greeting", bytes{"hello"}})

@@ -14,7 +14,7 @@ namespace {
 constexpr partition_id p{1};
 
 caf::actor_system_config& with_virtual_time(caf::actor_system_config& x) {
-  x.set("scheduler.policy", caf::atom("testing"));
+  testing::use_virtual_time(x);
   return x;
 }
 

@@ -11,7 +11,7 @@ target_link_libraries(process_harness PRIVATE kommander_flags PUBLIC kommander k
 target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
                            KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>")
-target_precompile_headers(process_harness REUSE_FROM kommander_precompiled)
+kommander_compile_as(process_harness actor_test)
 add_dependencies(process_harness kommander-server)
 
 kommander_suite(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)

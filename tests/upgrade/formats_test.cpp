@@ -92,15 +92,9 @@ sample messages_of(std::uint64_t seed) {
 /// Message for client processes, as CAF encodes it.
 template <class T>
 sample client_sample(caf::actor_system& system, T value) {
-  auto text_of = [&system](T& x) {
-    std::vector<char> buffer;
-    caf::binary_serializer out{system, buffer};
-    return out(x) ? std::string{} : std::string{buffer.begin(), buffer.end()};
-  };
-  return {text_of(value), [=, &system](const bytes& input) {
+  return {cafx::save(&system, value), [&system](const bytes& input) {
             T found;
-            caf::binary_deserializer in{system, input.data(), input.size()};
-            return in(found) ? std::string{} : text_of(found);
+            return cafx::load(&system, input.view(), found) ? cafx::save(&system, found) : std::string{};
           }};
 }
 
@@ -288,14 +282,10 @@ KOMMANDER_INSPECT_WITH(second, (x.added), x.name, x.number)
 
 template <class To, class From>
 std::pair<To, std::string> send(caf::actor_system& system, From from) {
-  std::vector<char> buffer;
-  caf::binary_serializer out{system, buffer};
-  std::string next = "the next value";
-  CAF_REQUIRE(!out(from, next));
   To to;
-  next.clear();
-  caf::binary_deserializer in{system, buffer};
-  CAF_REQUIRE(!in(to, next));
+  std::string next;
+  auto sent = cafx::save(&system, from, std::string{"the next value"});
+  CAF_REQUIRE(cafx::load(&system, sent, to, next));
   return {to, next};
 }
 

@@ -1,6 +1,6 @@
 kommander_suite(wal SOURCES conformance_test.cpp memory_faults_test.cpp LINK kommander_core TIMEOUT 900)
 kommander_suite(record SOURCES record_test.cpp LINK kommander_core)
-kommander_suite(record_fuzz SOURCES record_fuzz_test.cpp LINK kommander_core)
+kommander_suite(record_fuzz OPTIMIZED SOURCES record_fuzz_test.cpp LINK kommander_core)
 kommander_suite(wal_directory SOURCES directory_test.cpp shared_memory_test.cpp LINK kommander_core)
 kommander_suite(wal_damage SOURCES damage_test.cpp flipped_bits_test.cpp log_files_test.cpp LINK kommander_core)
 kommander_suite(wal_crash SOURCES crash_test.cpp disk_faults_test.cpp LINK kommander_core TIMEOUT 600)

@@ -1,8 +1,8 @@
 /// A log in memory that records its writes and fails on request, and a fixture for tests of its actors.
 #pragma once
 
+#include "kommander/testing/virtual_scheduler.hpp"
 #include <caf/all.hpp>
-#include <caf/scheduler/test_coordinator.hpp>
 
 #include <functional>
 #include <memory>
@@ -91,7 +91,7 @@ private:
 
 struct config : caf::actor_system_config {
   config() {
-    set("scheduler.policy", caf::atom("testing"));
+    testing::use_virtual_time(*this);
   }
 };
 
@@ -104,14 +104,12 @@ public:
 
   /// Runs all actors until their mailboxes are empty.
   void run() {
-    dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler()).run();
+    scheduler_.settle();
   }
 
   /// Advances the virtual time, and runs the actors.
   void pass(caf::timespan span) {
-    auto& scheduler = dynamic_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
-    scheduler.advance_time(span);
-    scheduler.run();
+    scheduler_.run_for(span);
   }
 
   caf::actor_system& system() {
@@ -129,6 +127,7 @@ public:
 private:
   config config_;
   caf::actor_system system_;
+  testing::virtual_scheduler scheduler_{system_, 1};
   std::shared_ptr<scripted_wal> log_;
 };
 

@@ -1,10 +1,9 @@
 #include "wal/rocksdb/patient_files.hpp"
 
-#include <spdlog/spdlog.h>
-
 #include <thread>
 #include <utility>
 
+#include "actors/common/log.hpp"
 #include "kommander/detail/descriptors.hpp"
 #include "wal/directory.hpp"
 

@@ -3,11 +3,11 @@
 #include <rocksdb/env.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <cstdarg>
 
+#include "actors/common/log.hpp"
 #include "kommander/detail/descriptors.hpp"
 #include "wal/directory.hpp"
 #include "wal/rocksdb/flush_rate_limiter.hpp"

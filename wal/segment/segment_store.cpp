@@ -1,13 +1,13 @@
 #include "wal/segment/segment_store.hpp"
 
 #include <fcntl.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <array>
 #include <cerrno>
 #include <thread>
 
+#include "actors/common/log.hpp"
 #include "wal/directory.hpp"
 
 namespace kommander {

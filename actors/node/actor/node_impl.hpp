@@ -13,8 +13,7 @@
 #include <variant>
 #include <vector>
 
-#include <spdlog/spdlog.h>
-
+#include "actors/common/log.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
@@ -244,6 +243,7 @@ private:
   void collect_status(const std::set<partition_id>& wanted, std::function<void(node_status&&)> next);
   void ask_status(const std::shared_ptr<status_collector>& collector, partition_id id);
   caf::result<node_metrics> on_get_metrics();
+  void publish_metrics();
   void on_subscribe(const subscribe& subscription);
   void on_leader_update(const leader_update& update);
   void on_partition_failed(const partition_failed& event);
@@ -290,6 +290,7 @@ private:
   void cut_off_if_replaced();
 
   node_parts parts_;
+  time_point metrics_due_{}; ///< Time of the next copy of the metrics to CAF's registry.
   std::shared_ptr<spdlog::logger> log_;
   leadership_core leadership_;
   hosting_core hosting_;

@@ -191,6 +191,19 @@ node_settings node_impl::present_settings() const {
 
 // -- metrics ----------------------------------------------------------------------------------------------------------
 
+void node_impl::publish_metrics() {
+  constexpr std::chrono::seconds interval{5};
+  if (!cafx::has_metric_registry || now() < metrics_due_)
+    return;
+  metrics_due_ = now() + interval;
+  ask(
+    this, caf::actor_cast<raft_actor>(this), get_metrics{},
+    [this](const node_metrics& found) {
+      cafx::publish_metrics(system(), parts_.config.effective_node_name(), found.text);
+    },
+    [](const caf::error&) {});
+}
+
 /// Collects the state of the links, and then that of the partitions that are awake.
 caf::result<node_metrics> node_impl::on_get_metrics() {
   auto promise = make_response_promise<caf::typed_response_promise<node_metrics>>();

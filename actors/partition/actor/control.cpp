@@ -208,7 +208,7 @@ void partition_impl::ask_range(const waiting_export& waiting) {
   };
   auto failed = [this, promise](const caf::error& reason) mutable {
     range_part part;
-    part.reason = "the state machine does not export: " + system().render(reason);
+    part.reason = "the state machine does not export: " + cafx::describe(system(), reason);
     promise.deliver(std::move(part));
   };
   request(parts_.machine.divisible, caf::infinite,

@@ -145,7 +145,7 @@ void partition_impl::on_apply_error(const caf::error& reason) {
     return machine_ended({});
   if (auto thrown = cafx::thrown_text(reason))
     return on_thrown(*thrown);
-  auto text = system().render(reason);
+  auto text = cafx::describe(system(), reason);
   log_->error("partition {}: the state machine refused entries {} to {}: {}", partition_.value(),
               outstanding_.front().value(), outstanding_.back().value(), text);
   for (auto index : outstanding_)

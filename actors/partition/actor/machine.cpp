@@ -61,7 +61,7 @@ void partition_impl::on_thrown(const std::string& thrown) {
 
 std::string partition_impl::text_of(const caf::error& reason) const {
   auto thrown = cafx::thrown_text(reason);
-  return thrown ? "it has thrown: " + *thrown : system().render(reason);
+  return thrown ? "it has thrown: " + *thrown : cafx::describe(system(), reason);
 }
 
 void partition_impl::machine_answered() {

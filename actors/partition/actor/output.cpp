@@ -1,6 +1,5 @@
 // Carries out the decisions of the core.
 #include <algorithm>
-#include <map>
 #include <utility>
 #include <variant>
 
@@ -90,18 +89,26 @@ void partition_impl::write(raft_output& out) {
 void partition_impl::send_messages(std::vector<raft_message>& messages) {
   if (messages.empty())
     return;
-  std::map<node_id, std::vector<raft_message>> by_peer;
   for (auto& message : messages) {
     if (auto* vote = std::get_if<vote_reply>(&message.body))
       vote->clock = wall_milliseconds();
     if (auto* beat = std::get_if<heartbeat>(&message.body))
       beat->snapshot_required = core_.needs_snapshot(message.to) && !exports();
-    by_peer[message.to].push_back(std::move(message));
   }
   auto links = parts_.links->get();
-  for (auto& [peer, batch] : by_peer)
+  while (!messages.empty()) {
+    auto peer = messages.front().to;
+    auto is_for_peer = [peer](const raft_message& message) { return message.to == peer; };
+    std::vector<raft_message> batch;
+    if (std::ranges::all_of(messages, is_for_peer))
+      batch.swap(messages);
+    for (auto& message : messages)
+      if (is_for_peer(message))
+        batch.push_back(std::move(message));
+    std::erase_if(messages, is_for_peer);
     if (auto found = links->find(without_disk(peer)); found != links->end())
       send(found->second.link, link_send{std::move(batch)});
+  }
 }
 
 void partition_impl::report() {

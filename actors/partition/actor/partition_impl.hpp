@@ -10,8 +10,7 @@
 #include <string>
 #include <vector>
 
-#include <spdlog/spdlog.h>
-
+#include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "actors/partition/actor/awake_partitions.hpp"
 #include "actors/partition/actor/callers.hpp"
@@ -25,10 +24,11 @@
 #include "actors/raft/disk_watch.hpp"
 #include "actors/raft/machine_watch.hpp"
 #include "actors/replicated/restored_part.hpp"
+#include "kommander/detail/turn.hpp"
 
 namespace kommander {
 
-class partition_impl : public partition_actor::base {
+class partition_impl : public detail::prompt_actor<partition_actor::base> {
 public:
   partition_impl(caf::actor_config& cfg, partition_parts parts);
 

@@ -69,8 +69,8 @@ log_part answer_to(const copy_log&);
 
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::copy_state)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::state_part)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::end_copy)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::copy_log)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::log_part)
+KOMMANDER_LOCAL_MESSAGE(20'210, kommander::copy_state)
+KOMMANDER_LOCAL_MESSAGE(20'211, kommander::state_part)
+KOMMANDER_LOCAL_MESSAGE(20'212, kommander::end_copy)
+KOMMANDER_LOCAL_MESSAGE(20'213, kommander::copy_log)
+KOMMANDER_LOCAL_MESSAGE(20'214, kommander::log_part)

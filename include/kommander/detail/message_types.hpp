@@ -60,25 +60,29 @@ KOMMANDER_INSPECTED(partition_load)
 KOMMANDER_INSPECTED(partition_status)
 KOMMANDER_INSPECTED(node_status)
 
+/// Makes these types known to CAF. `setup` calls it.
+void register_messages(caf::actor_system_config& config);
+
 } // namespace kommander
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::restore_started)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::restore_finished)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::replication_error)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::leader_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::partition_failed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::disk_stalled)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::partition_map_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::join_progress)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::status_changed)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::status_seen)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::subscribe_status)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::unsubscribe_status)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::subscribe)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(kommander::unsubscribe)
+KOMMANDER_LOCAL_MESSAGE(20'220, kommander::restore_started)
+KOMMANDER_LOCAL_MESSAGE(20'221, kommander::restore_finished)
+KOMMANDER_LOCAL_MESSAGE(20'222, kommander::replication_error)
+KOMMANDER_LOCAL_MESSAGE(20'223, kommander::leader_changed)
+KOMMANDER_LOCAL_MESSAGE(20'224, kommander::partition_failed)
+KOMMANDER_LOCAL_MESSAGE(20'225, kommander::disk_stalled)
+KOMMANDER_LOCAL_MESSAGE(20'226, kommander::partition_map_changed)
+KOMMANDER_LOCAL_MESSAGE(20'227, kommander::join_progress)
+KOMMANDER_LOCAL_MESSAGE(20'228, kommander::status_changed)
+KOMMANDER_LOCAL_MESSAGE(20'229, kommander::status_seen)
+KOMMANDER_LOCAL_MESSAGE(20'230, kommander::subscribe_status)
+KOMMANDER_LOCAL_MESSAGE(20'231, kommander::unsubscribe_status)
+KOMMANDER_LOCAL_MESSAGE(20'232, kommander::subscribe)
+KOMMANDER_LOCAL_MESSAGE(20'233, kommander::unsubscribe)
 
 // The library uses the type ids 20000 to 20999. An application's own ids begin at `caf::first_custom_type_id`.
-// Ids never change: add new types at the end.
+// Messages between processes have the ids up to 20199, which never change: add new types at the end. Local messages have
+// those up to 20899.
 CAF_BEGIN_TYPE_ID_BLOCK(kommander_messages, 20'000)
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose))
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose_result))

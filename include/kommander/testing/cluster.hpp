@@ -135,7 +135,7 @@ public:
   result<answer_of<Request>> call(std::size_t number, Request request) {
     auto open = ask<answer_of<Request>>(node(number), std::move(request));
     scheduler.run_until([&] { return open->done(); }, std::chrono::minutes{10});
-    if (open->error && open->error->category() == error_of({status::errored, {}}).category())
+    if (open->error && cafx::is_status_error(*open->error))
       return failure_of(*open->error); // the node has refused the request
     return checked(await(open));
   }
@@ -173,7 +173,7 @@ public:
       throw cluster_failure{"a request was not answered within " + std::to_string(limit.count())
                             + " s of virtual time"};
     if (!x->value)
-      throw cluster_failure{"a request was answered with the error " + system->render(*x->error)
+      throw cluster_failure{"a request was answered with the error " + cafx::describe(*system, *x->error)
                             + ": the node or actor that was asked does not run"};
     return *x->value;
   }
@@ -225,7 +225,7 @@ private:
 
   [[nodiscard]] const slot& slot_of(std::size_t number) const;
   [[nodiscard]] slot& slot_of(std::size_t number);
-  void send_later(caf::strong_actor_ptr receiver, caf::message request, detail::answer_handler answered);
+  void send_later(caf::strong_actor_ptr receiver, caf::message request, cafx::answer_handler answered);
   void read_map();
   [[nodiscard]] bool has_left(std::size_t number) const;
   [[nodiscard]] std::string numbers_up() const;

@@ -2,92 +2,44 @@
 /// message, so runs with the same seed are equal.
 #pragma once
 
-#include <algorithm>
 #include <functional>
 #include <random>
 
 #include "kommander/detail/caf_compat.hpp"
 
-#include <caf/scheduler/test_coordinator.hpp>
-
 namespace kommander::testing {
 
+/// Prepares a configuration for `virtual_scheduler`. Call it after `setup`.
+void use_virtual_time(caf::actor_system_config& config);
+
 class virtual_scheduler {
-  using virtual_clock = caf::detail::test_actor_clock;
-
-  /// Gives access to the protected timers of CAF's clock.
-  struct access : virtual_clock {
-    static auto& timers(virtual_clock& x) {
-      return x.*(&access::schedule_);
-    }
-  };
-
 public:
-  /// The system must use `scheduler.policy = "testing"`, and none of its actors may be detached.
-  virtual_scheduler(caf::actor_system& system, std::uint64_t seed)
-    : scheduler_{dynamic_cast<caf::scheduler::test_coordinator&>(system.scheduler())},
-      random_{seed},
-      start_{scheduler_.clock().current_time} {
-    // nop
-  }
+  /// The system needs `use_virtual_time`, and none of its actors may be detached.
+  virtual_scheduler(caf::actor_system& system, std::uint64_t seed);
 
   /// Returns the virtual time since the start.
-  [[nodiscard]] std::chrono::milliseconds now() {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(clock().current_time - start_);
-  }
+  [[nodiscard]] std::chrono::milliseconds now();
 
   /// Lets a randomly selected actor handle one message. Returns false if no message waits.
-  bool step() {
-    auto& jobs = scheduler_.jobs;
-    if (jobs.empty())
-      return false;
-    auto drawn = static_cast<std::ptrdiff_t>(random_() % jobs.size());
-    std::rotate(jobs.begin(), jobs.begin() + drawn, jobs.begin() + drawn + 1);
-    scheduler_.run_once();
-    ++steps_;
-    return true;
-  }
+  bool step();
 
   /// Runs until no message waits at the current time.
-  void settle() {
-    while (step()) {
-      // nop
-    }
-  }
+  void settle();
 
   /// Runs until `condition` holds. Time advances when no message waits. Returns false if the condition does not hold
   /// within `limit` of virtual time.
-  bool run_until(const std::function<bool()>& condition, caf::timespan limit) {
-    auto end = clock().current_time + limit;
-    while (!condition()) {
-      if (step())
-        continue;
-      auto& waiting = access::timers(clock());
-      if (waiting.empty() || waiting.begin()->first > end) {
-        clock().current_time = end;
-        return condition();
-      }
-      clock().trigger_timeout();
-    }
-    return true;
-  }
+  bool run_until(const std::function<bool()>& condition, caf::timespan limit);
 
-  void run_for(caf::timespan time) {
-    run_until([] { return false; }, time);
-  }
+  void run_for(caf::timespan time);
 
   [[nodiscard]] std::uint64_t steps() const noexcept {
     return steps_;
   }
 
 private:
-  virtual_clock& clock() {
-    return scheduler_.clock();
-  }
-
-  caf::scheduler::test_coordinator& scheduler_;
+  caf::actor_system& system_;
   std::mt19937_64 random_;
-  virtual_clock::time_point start_;
+  caf::actor_clock::time_point start_;
   std::uint64_t steps_ = 0;
 };
 

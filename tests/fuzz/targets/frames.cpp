@@ -17,8 +17,8 @@ constexpr std::uint64_t gateway = 9;
 
 struct fuzz_config : caf::actor_system_config {
   fuzz_config() {
-    add_message_types<caf::id_block::kommander_frames>();
-    set("scheduler.max-threads", 1);
+    kommander::cafx::add_types<caf::id_block::kommander_frames>(*this);
+    cafx::set_number(*this, "scheduler.max-threads", 1);
   }
 };
 
@@ -38,9 +38,9 @@ struct world {
   world() {
     // A peer that has introduced itself, because most inputs come after that.
     auto peer = caf::make_node_id(4711, "0123456789abcdef0123456789abcdef01234567");
-    std::vector<char> payload;
-    caf::binary_serializer sink{system, payload};
-    demand(peer && !sink(*peer) && payload.size() == node_id_bytes, "a node id is written");
+    cafx::byte_buffer payload;
+    cafx::append(payload, cafx::save(&system, *peer));
+    demand(payload.size() == basp::dialect.node_id_bytes, "a node id is written");
     std::vector<char> header(packet_header_bytes);
     header[0] = static_cast<char>(caf::io::basp::message_type::client_handshake);
     header[7] = static_cast<char>(payload.size());
@@ -66,16 +66,17 @@ void try_body(std::string_view input) {
 
 void try_frame(std::string_view input) {
   frame x;
-  caf::binary_deserializer source{the_world().system, input.data(), input.size()};
-  if (!source(x) && x.version == protocol_version)
+  if (cafx::load(&the_world().system, input, x) && x.version == protocol_version)
     demand(!check_frame(x), "a frame that was loaded is sound");
 }
 
-void check_passed(world& in, const std::vector<char>& payload) {
+void check_passed(world& in, cafx::byte_buffer& payload) {
   caf::message x;
-  caf::binary_deserializer source{in.system, payload.data() + 1, payload.size() - 1};
   // CAF creates an empty message if it cannot read one.
-  demand(source(x) || x.empty() || x.match_elements<frame>(), "only frames pass");
+  demand(!cafx::load(&in.system, cafx::chars(payload).subspan(net::basp::dialect.stages_bytes), x) || x.empty()
+           || x.match_elements<frame>(),
+         "only frames pass");
+  demand(basp::is_harmless(in.system, cafx::chars(payload)), "the broker survives each message that passes");
 }
 
 /// Reads like CAF: header, payload, header, payload, until an error.
@@ -89,7 +90,8 @@ void try_packets(packet_filter filter, std::string_view input, world& in) {
     input.remove_prefix(packet_header_bytes);
     if (input.size() < filter.payload_bytes())
       return;
-    std::vector<char> payload(input.begin(), input.begin() + static_cast<std::ptrdiff_t>(filter.payload_bytes()));
+    cafx::byte_buffer payload;
+    cafx::append(payload, input.substr(0, filter.payload_bytes()));
     input.remove_prefix(payload.size());
     auto verdict = payload.empty() ? packet_verdict::drop : filter.take_payload(payload);
     if (verdict == packet_verdict::cut)

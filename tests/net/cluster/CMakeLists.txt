@@ -1,7 +1,7 @@
 add_library(net_cluster OBJECT raft_cluster.cpp ../certificates.cpp ../../process/harness/child.cpp)
 target_link_libraries(net_cluster PRIVATE kommander_flags PUBLIC kommander OpenSSL::SSL spdlog::spdlog)
 target_include_directories(net_cluster PUBLIC "${PROJECT_SOURCE_DIR}")
-target_precompile_headers(net_cluster REUSE_FROM kommander_precompiled)
+kommander_compile_as(net_cluster actor_test)
 
 kommander_suite(net_crowd SOURCES crowd_test.cpp LINK net_cluster kommander)
 kommander_suite(net_replay SOURCES replay_test.cpp LINK net_cluster kommander)

@@ -1,0 +1,26 @@
+/// Functions between caf_compat.cpp and the file of CAF's generation, caf_v0_17.cpp or caf_v1.cpp.
+#pragma once
+
+#include "kommander/detail/caf_compat.hpp"
+
+namespace kommander::cafx {
+
+/// Registers the library's errors, and selects the scheduler with one shared queue.
+void prepare_generation(caf::actor_system_config& config);
+
+/// Makes `self` answer each message without a handler with the result of `refuse_message`.
+void refuse_unexpected_messages(caf::scheduled_actor& self);
+
+/// Logs a message without a handler, and returns the answer.
+caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content);
+
+/// Returns an error with a text, and with a code that no handler returns by itself.
+caf::error exception_error(std::string text);
+
+/// Returns the text of an error of the category `kommander::status`.
+std::string status_text(std::uint8_t code, const caf::message& reason);
+
+/// Gives an answer or an error to `answered`.
+void pass_answer(const answer_handler& answered, message_content& content);
+
+} // namespace kommander::cafx

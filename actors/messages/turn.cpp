@@ -1,0 +1,55 @@
+#include "kommander/detail/turn.hpp"
+
+namespace kommander::detail {
+
+namespace {
+
+/// Maximum number of messages that an actor handles in a turn. The scheduler continues with the others.
+constexpr std::size_t turn_messages_max = 50;
+
+thread_local turn* present_turn = nullptr;
+
+} // namespace
+
+turn::turn(caf::actor_system& system) noexcept : scheduler_{cafx::scheduler_of(system)} {
+  if (present_turn == nullptr)
+    present_turn = this;
+}
+
+turn::~turn() {
+  if (present_turn != this)
+    return;
+  while (next_ < end_) {
+    auto* job = jobs_[next_++];
+    if (job->resume(scheduler_, turn_messages_max) == caf::resumable::resume_later)
+      cafx::schedule(*scheduler_, job);
+    else
+      intrusive_ptr_release(job);
+  }
+  present_turn = nullptr;
+}
+
+turn* turn::current() noexcept {
+  return present_turn;
+}
+
+bool turn::serves(caf::actor_system& system) const noexcept {
+  return cafx::scheduler_of(system) == scheduler_;
+}
+
+void turn::give_up() {
+  while (next_ < end_)
+    cafx::schedule(*scheduler_, jobs_[next_++]);
+  next_ = end_ = jobs_max;
+}
+
+void turn::take_job(caf::resumable* job) {
+  if (end_ < jobs_max) {
+    jobs_[end_++] = job;
+    return;
+  }
+  give_up();
+  cafx::schedule(*scheduler_, job);
+}
+
+} // namespace kommander::detail

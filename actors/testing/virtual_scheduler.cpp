@@ -1,0 +1,47 @@
+#include "kommander/testing/virtual_scheduler.hpp"
+
+#include <algorithm>
+
+#include "actors/testing/virtual_time.hpp"
+
+namespace kommander::testing {
+
+virtual_scheduler::virtual_scheduler(caf::actor_system& system, std::uint64_t seed)
+  : system_{system},
+    random_{seed},
+    start_{system.clock().now()} {}
+
+std::chrono::milliseconds virtual_scheduler::now() {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(system_.clock().now() - start_);
+}
+
+bool virtual_scheduler::step() {
+  auto& jobs = virtual_time::jobs(system_);
+  if (jobs.empty())
+    return false;
+  auto drawn = static_cast<std::ptrdiff_t>(random_() % jobs.size());
+  std::rotate(jobs.begin(), jobs.begin() + drawn, jobs.begin() + drawn + 1);
+  virtual_time::run_first(system_);
+  ++steps_;
+  return true;
+}
+
+void virtual_scheduler::settle() {
+  while (step()) {
+    // nop
+  }
+}
+
+bool virtual_scheduler::run_until(const std::function<bool()>& condition, caf::timespan limit) {
+  auto end = system_.clock().now() + limit;
+  while (!condition())
+    if (!step() && !virtual_time::advance(system_, end))
+      return condition();
+  return true;
+}
+
+void virtual_scheduler::run_for(caf::timespan time) {
+  run_until([] { return false; }, time);
+}
+
+} // namespace kommander::testing

@@ -1,0 +1,39 @@
+# Precompiled headers and levels of optimization. Both decide most of the time that a build takes.
+#
+# kommander_compile_as(<target> <kind> [COLD])
+#   core        optimized, without CAF
+#   actor       optimized, with CAF
+#   core_test   not optimized, with what caf-test needs
+#   actor_test  not optimized, with CAF and the public headers
+# COLD is for code that is not on the way of an entry. It gets only the optimizations that are quick to compile.
+function(kommander_compile_as target kind)
+  target_link_libraries(${target} PRIVATE kommander_as_${kind})
+  target_precompile_headers(${target} REUSE_FROM kommander_precompiled_${kind})
+  if("COLD" IN_LIST ARGN)
+    target_link_libraries(${target} PRIVATE kommander_cold)
+  endif()
+endfunction()
+
+add_library(kommander_cold INTERFACE)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  target_compile_options(kommander_cold INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
+endif()
+
+# Headers stand in angle brackets: otherwise they bring an absolute path in, and ccache finds nothing in another checkout.
+set(headers_core <algorithm> <chrono> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span>
+    <sstream> <string> <unordered_map> <variant> <vector>)
+set(headers_actor ${headers_core} <fstream> <future> <random> <caf/all.hpp> <caf/io/all.hpp>)
+set(headers_core_test ${headers_core} <fstream> <iostream> <random> <caf/deep_to_string.hpp> <caf/logger.hpp>)
+set(headers_actor_test ${headers_actor} <kommander/kommander.hpp> <kommander/testing/cluster.hpp>)
+foreach(kind core actor core_test actor_test)
+  add_library(kommander_as_${kind} INTERFACE)
+  target_link_libraries(kommander_as_${kind} INTERFACE kommander_flags)
+  add_library(kommander_precompiled_${kind} OBJECT EXCLUDE_FROM_ALL cmake/precompiled.cpp)
+  target_include_directories(kommander_precompiled_${kind} PRIVATE include)
+  target_link_libraries(kommander_precompiled_${kind} PRIVATE kommander_as_${kind} CAF::core CAF::io)
+  target_precompile_headers(kommander_precompiled_${kind} PRIVATE ${headers_${kind}})
+endforeach()
+add_library(kommander_unoptimized INTERFACE)
+target_compile_options(kommander_unoptimized INTERFACE -O0)
+target_link_libraries(kommander_as_core_test INTERFACE kommander_unoptimized)
+target_link_libraries(kommander_as_actor_test INTERFACE kommander_unoptimized)

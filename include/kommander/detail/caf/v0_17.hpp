@@ -1,0 +1,226 @@
+/// The vocabulary of caf_compat.hpp in the spelling of CAF 0.17.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <caf/all.hpp>
+
+#include "kommander/bytes.hpp"
+#include "kommander/detail/caf/guarded_handlers.hpp"
+#include "kommander/detail/caf/inspect.hpp"
+#include "kommander/detail/caf/messages_v0_17.hpp"
+
+namespace kommander::cafx {
+
+/// Major version of CAF.
+inline constexpr int major_version = 0;
+
+/// Beginning of the names of CAF's own settings.
+inline constexpr std::string_view setting_prefix = "";
+
+template <class>
+struct signature;
+
+template <class R, class... As>
+struct signature<R(As...)> {
+  using type = typename caf::replies_to<As...>::template with<R>;
+};
+
+template <class... As>
+struct signature<void(As...)> {
+  using type = typename caf::reacts_to<As...>;
+};
+
+using caf::detail::type_list;
+
+/// Scheduler of the thread that runs an actor.
+using execution_context = caf::execution_unit;
+
+/// Result of an actor's `enqueue`.
+using enqueue_result = void;
+
+/// Returns a context that any thread may use.
+inline execution_context* scheduler_of(caf::actor_system& system) {
+  return system.dummy_execution_unit();
+}
+
+/// Gives an actor with messages to a scheduler, and with it one reference.
+inline void schedule(execution_context& scheduler, caf::resumable* job) {
+  scheduler.exec_later(job);
+}
+
+/// Base of contexts that take such actors.
+class job_sink : public execution_context {
+  void exec_later(caf::resumable* job) final {
+    take_job(job);
+  }
+
+  virtual void take_job(caf::resumable* job) = 0;
+};
+
+/// Buffer of CAF's sockets and serializers.
+using byte_buffer = std::vector<char>;
+
+/// Content of a received message.
+using message_content = caf::type_erased_tuple;
+
+/// Moves the only element out of a message. Unset: the message has another type.
+template <class T>
+std::optional<T> take(message_content& received) {
+  return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
+}
+
+/// Returns the state of a stateful actor.
+template <class Self>
+auto& state(Self* self) {
+  return self->state;
+}
+
+/// Returns `limit` as the timeout of a request.
+inline caf::duration timeout(std::chrono::milliseconds limit) {
+  return caf::duration{limit};
+}
+
+/// Registers a block of type ids. Call it in the constructor of the configuration.
+template <class Block>
+void add_types(caf::actor_system_config& config) {
+  config.add_message_types<Block>();
+}
+
+/// Returns a value of the configuration. Unset: it has another type or range.
+template <class T>
+std::optional<T> value_as(const caf::config_value& value) {
+  auto found = caf::get_if<T>(&value);
+  return found ? std::optional<T>{*found} : std::nullopt;
+}
+
+/// Base of objects that a configuration owns. CAF calls their `init` when the actor system starts.
+class start_hook : public caf::thread_hook {
+  void thread_started() final {}
+  void thread_terminates() final {}
+};
+
+/// Base of actors without a mailbox: the thread of each sender calls `receive`.
+class direct_actor : public caf::monitorable_actor {
+public:
+  explicit direct_actor(caf::actor_config& config) : caf::monitorable_actor{config} {}
+
+  void enqueue(caf::mailbox_element_ptr message, execution_context* context) final {
+    if (!handle_system_message(*message, context, true))
+      receive(std::move(message), context);
+  }
+
+private:
+  virtual void receive(caf::mailbox_element_ptr message, execution_context* context) = 0;
+};
+
+// -- inspection -----------------------------------------------------------------------------------------------------
+
+template <class Inspector>
+inline constexpr bool is_loading = Inspector::writes_state;
+
+/// Result of `inspect`.
+template <class Inspector>
+using inspect_result = typename Inspector::result_type;
+
+/// Inspects `fields`. After loading them, it returns the result of `then`.
+template <class Inspector, class Then, class... Fields>
+inspect_result<Inspector> inspect_then(Inspector& f, [[maybe_unused]] Then then, Fields&... fields) {
+  if constexpr (is_loading<Inspector>) {
+    auto failed = f(fields...);
+    return failed ? failed : then();
+  } else {
+    return f(fields...);
+  }
+}
+
+/// Returns the result of an `inspect` that has loaded a value.
+inline caf::error loaded(bool is_valid) {
+  return is_valid ? caf::error{} : caf::error{caf::sec::invalid_argument};
+}
+
+/// Returns `values` in CAF's binary format. Empty: a value has no such format. Only whole messages and handles need
+/// `system`.
+template <class... Ts>
+std::string save(caf::actor_system* system, Ts... values) {
+  byte_buffer buffer;
+  caf::binary_serializer out{system != nullptr ? system->dummy_execution_unit() : nullptr, buffer};
+  return out(values...) ? std::string{} : std::string{buffer.begin(), buffer.end()};
+}
+
+/// Reverses `save`. Returns false if `from` does not begin with such values.
+template <class... Ts>
+bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) {
+  caf::binary_deserializer in{system != nullptr ? system->dummy_execution_unit() : nullptr, from.data(), from.size()};
+  return !in(values...);
+}
+
+} // namespace kommander::cafx
+
+namespace kommander {
+
+/// Format of `bytes` on the wire: length and raw bytes, like a string. Loading checks the length before allocation.
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, bytes& x) {
+  if constexpr (std::is_same_v<Inspector, caf::serializer>) {
+    auto n = x.size();
+    if (auto err = f.begin_sequence(n))
+      return err;
+    if (n > 0)
+      if (auto err = f.apply_raw(n, const_cast<char*>(x.data())))
+        return err;
+    return f.end_sequence();
+  } else if constexpr (std::is_same_v<Inspector, caf::deserializer>) {
+    std::string content;
+    if (auto err = f(content))
+      return err;
+    x = bytes{std::move(content)};
+    return caf::none;
+  } else {
+    auto n = x.size();
+    return f(caf::meta::type_name("bytes"), n);
+  }
+}
+
+} // namespace kommander
+
+namespace caf {
+
+/// CAF calls each handler through an `lfinvoker`. An exception handler of the actor would be too late: CAF then ends the
+/// actor in any case.
+#define KOMMANDER_GUARD_HANDLERS(is_void)                                                                              \
+  template <class F>                                                                                                   \
+  requires kommander::cafx::guarded_handler<F>                                                                         \
+  class lfinvoker<is_void, F> {                                                                                        \
+  public:                                                                                                              \
+    explicit lfinvoker(F& handler) : handler_{handler} {}                                                              \
+                                                                                                                       \
+    template <class... Ts>                                                                                             \
+    auto operator()(Ts&&... values) {                                                                                  \
+      return kommander::cafx::call_guarded([&] { return handler_(std::forward<Ts>(values)...); });                     \
+    }                                                                                                                  \
+                                                                                                                       \
+  private:                                                                                                             \
+    F& handler_;                                                                                                       \
+  };
+
+KOMMANDER_GUARD_HANDLERS(true)
+KOMMANDER_GUARD_HANDLERS(false)
+#undef KOMMANDER_GUARD_HANDLERS
+
+} // namespace caf
+
+/// Expands `what(inspector, type)` for each inspector that CAF uses for messages.
+#define KOMMANDER_EACH_INSPECTOR(what, type)                                                                           \
+  what(caf::serializer, type) what(caf::deserializer, type) what(caf::detail::stringification_inspector, type)
+
+/// Declares a message that never leaves its process, outside of all namespaces. `id` is its type id, which no other type
+/// of the program may have. It needs neither `inspect` nor registration.
+#define KOMMANDER_LOCAL_MESSAGE(id, type)                                                                              \
+  CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)                                                                                  \
+  template <>                                                                                                          \
+  inline constexpr const char* kommander::cafx::local_name<type> = #type;
