@@ -43,12 +43,22 @@ install_packages() {
     || die "apt-get could not install$missing; the lines above say why."
 }
 
-# configure <preset>: makes build/<preset>, quietly unless it fails.
+# True if CAF_ROOT names an installation of CAF 1.x.
+has_caf1() {
+  [ -n "${CAF_ROOT:-}" ] && grep -qs '^#define CAF_VERSION_MAJOR 1$' "$CAF_ROOT/include/caf/detail/build_config.hpp"
+}
+
+# configure <preset>: makes build/<preset> with the CAF of the system, quietly unless it fails. <preset>-caf1 takes the CAF in
+# CAF_ROOT.
 configure() {
   mkdir -p "$root/build/$1"
   log="$root/build/$1/configure.log"
   say "Configuring build/$1"
-  if ! (cd "$root" && cmake --preset "$1") >"$log" 2>&1; then
+  case $1 in
+    *-caf1) has_caf1 || die "CAF_ROOT is \"${CAF_ROOT:-}\", but must be the folder with include/ and lib/ of CAF 1.x." ;;
+    *) ! has_caf1 || unset CAF_ROOT ;;
+  esac
+  if ! (cd "$root" && cmake --preset "${1%-caf1}" -B "build/$1") >"$log" 2>&1; then
     tail -n 40 "$log" >&2
     die "Configuring failed; the whole output is in build/$1/configure.log."
   fi
@@ -59,5 +69,5 @@ build() {
   preset=$1
   shift
   say "Building in build/$preset"
-  (cd "$root" && cmake --build --preset "$preset" --target "$@") || die "The build failed; the lines above say where."
+  cmake --build "$root/build/$preset" --target "$@" || die "The build failed; the lines above say where."
 }

@@ -5,6 +5,7 @@
 #   sh tests/run.sh NAME...              only these, and builds only what they need
 #   sh tests/run.sh --sanitize           with the address and undefined-behaviour sanitizers: the suites without actors
 #   sh tests/run.sh --sanitize NAME...   these, or all suites with the name "all"
+#   sh tests/run.sh --caf1 ...           the same with the CAF 1.x in CAF_ROOT; "all suites" includes this if it is set
 #   sh tests/run.sh --list               names the suites
 #
 # Suites without actors run side by side, one a core; the others run alone, because they wait for real time.
@@ -15,7 +16,7 @@ root=$(cd "$(dirname "$0")/.." && pwd) || exit 1
 . "$root/cmake/prepare.sh"
 
 usage() {
-  sed -n '2,8s/^# \{0,1\}//p' "$0"
+  sed -n '2,9s/^# \{0,1\}//p' "$0"
 }
 
 # Prints "passed failed" of a suite's log: each test has a line "- name", and when it is through a line "-> n checks" that
@@ -80,17 +81,26 @@ run_side_by_side() {
 }
 
 preset=release
+generation=
 list_only=
 suites=
 for argument in "$@"; do
   case $argument in
     --sanitize) preset=sanitize ;;
+    --caf1) generation=-caf1 ;;
     --list) list_only=yes ;;
     --help | -h) usage; exit 0 ;;
     -*) usage >&2; die "Unknown option: $argument" ;;
     *) suites="$suites $argument" ;;
   esac
 done
+
+kind=$preset
+preset=$preset$generation
+second_caf=
+if [ $# -eq 0 ] && has_caf1; then
+  second_caf=$CAF_ROOT
+fi
 
 install_packages
 configure "$preset"
@@ -104,7 +114,7 @@ for suite in $suites; do
   [ "$suite" = all ] || printf '%s\n' "$known" | grep -qx -- "$suite" \
     || die "There is no suite \"$suite\". The suites are:" $known
 done
-case "$preset $suites" in
+case "$kind $suites" in
   "sanitize ") suites=$(awk '$2 == "core" { print $1 }' "$table") ;;
   "release " | *" all") suites=$known ;;
 esac
@@ -116,7 +126,7 @@ done
 # shellcheck disable=SC2086  # a list of words
 build "$preset" $targets
 
-if [ "$preset" = sanitize ]; then
+if [ "$kind" = sanitize ]; then
   export ASAN_OPTIONS="detect_stack_use_after_return=1:check_initialization_order=1:max_allocation_size_mb=4096"
   export UBSAN_OPTIONS="print_stacktrace=1"
 fi
@@ -144,6 +154,17 @@ for suite in $suites; do
   failed=$((failed + bad))
   [ "$bad" -eq 0 ] || failed_suites="$failed_suites $suite"
 done
-[ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh NAME"
+[ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh ${generation:+--caf1 }NAME"
+if [ -n "$second_caf" ]; then
+  # A build that fails counts as one failed test.
+  CAF_ROOT=$second_caf sh "$0" --caf1 | tee "$logs/caf1.txt"
+  counts=$(tail -n 1 "$logs/caf1.txt" | sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p')
+  counts=${counts:-0 1}
+  passed=$((passed + ${counts% *}))
+  failed=$((failed + ${counts#* }))
+  say "With both generations of CAF:"
+elif [ $# -eq 0 ]; then
+  say "Not tested with CAF 1.x: CAF_ROOT does not name an installation of it."
+fi
 say "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

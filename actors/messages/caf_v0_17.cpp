@@ -140,9 +140,9 @@ caf::detail::message_data* single_message::copy() const {
   return type_.make(value_, false);
 }
 
-single_element::single_element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& next,
+single_element::single_element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& route,
                                const value_type& type, void* value)
-  : caf::mailbox_element{std::move(from), id, std::move(next)},
+  : caf::mailbox_element{std::move(from), id, std::move(route)},
     single_value{type, value} {}
 
 single_element::~single_element() = default;

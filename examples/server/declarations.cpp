@@ -138,6 +138,10 @@ void declare(CLI::App& app, command_line& line, options& out) {
   app.allow_config_extras(CLI::config_extras_mode::error); // a misspelt name must not be ignored
   app.set_help_all_flag("--long-help", "Print this help with all settings, and exit");
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");
+  app
+    .add_flag("--check", out.only_checks,
+              "Check that this release reads the settings and the log of the stopped node, and exit")
+    ->configurable(false);
   app.option_defaults()->group(groups::cluster); // of the next options
   app
     .add_option("--initial-cluster", line.initial_cluster,

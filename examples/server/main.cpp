@@ -84,6 +84,28 @@ bool prepare_folders(const server::options& options) {
   return !error;
 }
 
+/// Reads the log without changing its content. Returns the exit status.
+int check_log(const server::options& options) {
+  std::error_code error;
+  if (std::filesystem::is_empty(options.wal_path, error) || error == std::errc::no_such_file_or_directory) {
+    std::cout << "The settings are valid. There is no log in '" << options.wal_path << "' yet.\n";
+    return EXIT_SUCCESS;
+  }
+  auto report = inspect_offline(server::log_of(options));
+  if (!report) {
+    std::cerr << report.error().message << '\n';
+    return EXIT_FAILURE;
+  }
+  for (const auto& group : report->groups)
+    if (!group.damage.empty()) {
+      std::cerr << "partition " << to_string(group.partition) << " is damaged: " << group.damage << '\n';
+      return EXIT_FAILURE;
+    }
+  std::cout << "The settings are valid. This release reads all " << report->groups.size()
+            << " partitions of the log.\n";
+  return EXIT_SUCCESS;
+}
+
 /// Leaves the cluster. Prints an error and returns false if the node remains a member.
 bool leave(const raft_actor& node) {
   auto left = call(node, leave_cluster());
@@ -152,6 +174,8 @@ int main(int argc, char** argv) {
     return end->status;
   }
   const auto& options = std::get<server::options>(parsed);
+  if (options.only_checks)
+    return check_log(options);
   if (!prepare_folders(options))
     return server::bad_usage;
   auto log = options.log_file.empty() ? nullptr : std::make_shared<server::log_file>(options.log_file);

@@ -23,10 +23,11 @@ struct options {
   kommander::dns_options dns;
   std::string wal_adapter = "auto"; ///< "memory", or a name for `wal_by_name`.
   std::string wal_path;
-  std::string log_file;    ///< File for log lines. Empty: standard output.
-  std::string apply_log;   ///< Folder for one file per partition with the applied entries. Empty: none.
-  std::string kv_path;     ///< Folder of the key-value store. Empty: the ledger is the state machine.
-  std::string digest_file; ///< File for hashes of the partitions. Empty: none.
+  bool only_checks = false; ///< True if the program checks the settings and the log, and starts no node.
+  std::string log_file;     ///< File for log lines. Empty: standard output.
+  std::string apply_log;    ///< Folder for one file per partition with the applied entries. Empty: none.
+  std::string kv_path;      ///< Folder of the key-value store. Empty: the ledger is the state machine.
+  std::string digest_file;  ///< File for hashes of the partitions. Empty: none.
 };
 
 /// End of the program before it has started: exit status and message.

@@ -55,6 +55,10 @@ bool packet_filter::take_header(std::span<const char, packet_header_bytes> heade
   return header_is_sound();
 }
 
+std::uint64_t packet_filter::announced_version() const noexcept {
+  return static_cast<basp_type>(operation_) == basp_type::server_handshake ? operation_data_ : 0;
+}
+
 bool packet_filter::header_is_sound() {
   auto known = static_cast<bool>(peer_);
   switch (static_cast<basp_type>(operation_)) {

@@ -38,6 +38,9 @@ public:
     return payload_bytes_;
   }
 
+  /// Returns the version of BASP if the last header is a server's handshake. Otherwise 0.
+  [[nodiscard]] std::uint64_t announced_version() const noexcept;
+
   /// Checks the payload that belongs to the last header; empty if there is none. Replaces the peer's node id by its
   /// alias, and may shorten the payload.
   packet_verdict take_payload(cafx::byte_buffer& payload);

@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
+#include <caf/io/basp/version.hpp>
 #include <caf/policy/tcp.hpp>
 
 #include "kommander/detail/turn.hpp"
@@ -172,6 +173,10 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
 bool scribe::take_header(cafx::execution_context* context, const char* data, std::size_t n) {
   if (n != packet_header_bytes || !filter_.take_header(std::span<const char, packet_header_bytes>{data, n}))
     return reject();
+  if (auto version = filter_.announced_version(); version != 0 && version != caf::io::basp::version)
+    return distrust("it uses version " + std::to_string(version) + " of CAF's wire protocol, and this process version "
+                    + std::to_string(caf::io::basp::version)
+                    + ". Build all nodes and clients with the same generation of CAF");
   if (is_unrouted_) { // the peer has lost its older connection, and answers would go there
     state_->connections.cut(peer(), true);
     return false;

@@ -1,5 +1,5 @@
 # The benchmark. It prints figures as JSON lines and never fails on a time; see README.md here.
-add_executable(kommander-bench main.cpp balance.cpp cluster.cpp disk.cpp failover.cpp fairness.cpp flood.cpp
+add_executable(kommander-bench EXCLUDE_FROM_ALL main.cpp balance.cpp cases.cpp cluster.cpp disk.cpp failover.cpp fairness.cpp flood.cpp
                flooder.cpp idle.cpp join.cpp load.cpp node.cpp nodes_together.cpp process.cpp report.cpp restore.cpp
                routing.cpp split.cpp
                "${PROJECT_SOURCE_DIR}/tests/net/certificates.cpp")

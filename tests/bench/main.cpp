@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "tests/bench/balance.hpp"
+#include "tests/bench/cases.hpp"
 #include "tests/bench/cluster.hpp"
 #include "tests/bench/disk.hpp"
 #include "tests/bench/failover.hpp"
@@ -166,15 +167,17 @@ void declare(CLI::App& app, bench_options& options) {
   app
     .add_option(
       "--mode", options.mode,
-      "processes, in-process, idle, failover, fairness, flood, memory, restore, routing, split, join or balance")
-    ->check(CLI::IsMember({"processes", "in-process", "idle", "failover", "fairness", "flood", "memory", "restore",
-                           "routing", "split", "join", "balance"}))
+      "processes, cases, in-process, idle, failover, fairness, flood, memory, restore, routing, split, join or balance")
+    ->check(CLI::IsMember({"processes", "cases", "in-process", "idle", "failover", "fairness", "flood", "memory",
+                           "restore", "routing", "split", "join", "balance"}))
     ->capture_default_str();
   app.add_option("--directory", options.directory, "where the logs go; a fresh temporary folder by default");
   app
     .add_option("--log", options.log,
                 "rocksdb, sqlite or segment, with idle also memory; not in-process, where logs are in memory")
     ->check(CLI::IsMember({"rocksdb", "sqlite", "segment", "memory"}));
+  app.add_option("--case", options.cases, "with cases: only these")->check(CLI::IsMember(case_names()));
+  app.add_option("--baseline", options.baseline, "with cases: the output of an earlier run")->check(CLI::ExistingFile);
   app.add_option("--payload", options.payloads, "bytes of a payload")->check(CLI::PositiveNumber);
   app.add_option("--batch", options.batches, "payloads of one proposal")->check(CLI::PositiveNumber);
   app.add_option("--in-flight", options.in_flight, "proposals outstanding")->check(CLI::PositiveNumber);
@@ -218,6 +221,7 @@ int run(bench_options options) {
   if (options.tls)
     make_certificates(options);
   auto code = options.mode == "failover"   ? run_failover(options)
+              : options.mode == "cases"    ? run_cases(options)
               : options.mode == "idle"     ? run_idle(options)
               : options.mode == "join"     ? run_join(options)
               : options.mode == "balance"  ? run_balance(options)

@@ -8,11 +8,13 @@
 namespace kommander::bench {
 
 struct bench_options {
-  /// processes, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join or balance.
+  /// processes, cases, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join or balance.
   std::string mode = "processes";
   std::string directory; ///< Directory of the logs. Empty: a new folder in the system's temporary one.
   std::string log =
-    "rocksdb"; ///< Log of the nodes that are processes: rocksdb, sqlite, segment, or memory with `idle`.
+    "segment"; ///< Log of the nodes that are processes: rocksdb, sqlite, segment, or memory with `idle`.
+  std::vector<std::string> cases; ///< Names of the cases to run. Empty: all.
+  std::string baseline;           ///< File with the output of an earlier run of the cases. Empty: none.
   std::vector<std::size_t> payloads{128};
   std::vector<std::size_t> batches{1};
   std::vector<std::size_t> in_flight{1, 16, 64, 256};

@@ -3,6 +3,7 @@
 #
 #   sh tests/fuzz/run.sh             for 60 seconds
 #   sh tests/fuzz/run.sh SECONDS
+#   sh tests/fuzz/run.sh --caf1 ...  with the CAF 1.x in CAF_ROOT, in build/fuzz-caf1
 #
 # Begins with the inputs in tests/fuzz/corpus/<target>; new ones that reach new code are kept in build/fuzz/corpus/<target>.
 # An input that breaks something is kept in build/fuzz/findings/, and the exit status is 1.
@@ -10,6 +11,11 @@ set -u
 root=$(cd "$(dirname "$0")/../.." && pwd) || exit 1
 . "$root/cmake/prepare.sh"
 
+preset=fuzz
+if [ "${1:-}" = --caf1 ]; then
+  preset=fuzz-caf1
+  shift
+fi
 seconds=${1:-60}
 case $seconds in
   '' | *[!0-9]*) die "Not a number of seconds: $seconds" ;;
@@ -18,15 +24,15 @@ targets="frames handshake http records"
 
 packages="$packages $fuzz_packages"
 install_packages
-configure fuzz
+configure "$preset"
 programs=
 for target in $targets; do
   programs="$programs fuzz-$target"
 done
 # shellcheck disable=SC2086  # a list of words
-build fuzz $programs
+build "$preset" $programs
 
-work="$root/build/fuzz"
+work="$root/build/$preset"
 mkdir -p "$work/findings"
 for target in $targets; do
   mkdir -p "$work/corpus/$target"
@@ -44,9 +50,9 @@ for target in $targets; do
     say "$target: nothing found in $tried inputs"
   else
     result=1
-    say "$target: FOUND SOMETHING. The end of build/fuzz/$target.log:"
+    say "$target: FOUND SOMETHING. The end of build/$preset/$target.log:"
     tail -n 40 "$work/$target.log" | sed 's/^/    | /'
-    say "    Again: build/fuzz/tests/fuzz/fuzz-$target FILE, with the file in build/fuzz/findings/ that the log names"
+    say "    Again: build/$preset/tests/fuzz/fuzz-$target FILE, with the file in build/$preset/findings/ that the log names"
   fi
 done
 exit $result

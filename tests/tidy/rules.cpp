@@ -294,6 +294,37 @@ complaints check_headers(const source_tree& tree) {
   return out;
 }
 
+complaints check_caf_spellings(const source_tree& tree) {
+  static const std::regex exempt{R"(^include/kommander/detail/caf/|_v\d[\d_]*\.cpp$|^tests/tidy/)"};
+  complaints out;
+  for (const auto& [path, text] : tree) {
+    if (!is_cpp(path) || std::regex_search(path, exempt))
+      continue;
+    for (const auto* word :
+         {"CAF_VERSION", "CAF_ALLOW_UNSAFE", "reacts_to", "replies_to<", "caf::atom", ".render(", "->render(",
+          "self->state", "execution_unit", "caf::meta::", "caf::duration", "message_view", "add_message_type",
+          "test_coordinator", "binary_serializer", "binary_deserializer", "@<>", "mail("})
+      if (text.find(word) != std::string::npos)
+        out.push_back(path + " uses " + word + ", which depends on the generation of CAF; see caf_compat.hpp");
+  }
+  return out;
+}
+
+complaints check_message_ids(const source_tree& tree) {
+  const std::string macro = "\nKOMMANDER_LOCAL_MESSAGE(";
+  complaints out;
+  std::map<std::string, std::string> owners;
+  for (const auto& [path, text] : tree)
+    for (auto at = text.find(macro); is_cpp(path) && at != std::string::npos; at = text.find(macro, at)) {
+      at += macro.size();
+      auto id = text.substr(at, text.find(',', at) - at);
+      std::erase(id, '\'');
+      if (auto [owner, is_new] = owners.emplace(id, path); !is_new)
+        out.push_back(path + " uses the type id " + id + ", which " + owner->second + " has already; take a free one");
+    }
+  return out;
+}
+
 complaints check_tests(const source_tree& tree) {
   static const std::regex has_test{R"(\bCAF_TEST\w*\()"};
   static const std::regex has_check{R"(CHECK|REQUIRE|CAF_FAIL|CAF_ERROR|\bexpect\(|\binject\(|\ballow\()"};

@@ -44,6 +44,12 @@ complaints check_settings(const source_tree& tree);
 /// Applications include at most 20 headers, without those in testing/. Each header begins with a comment on its purpose.
 complaints check_headers(const source_tree& tree);
 
+/// Only the files of a generation of CAF use its spellings, or ask for its version.
+complaints check_caf_spellings(const source_tree& tree);
+
+/// Each local message has its own type id. CAF 1.x ends the process otherwise, and CAF 0.17 does not notice.
+complaints check_message_ids(const source_tree& tree);
+
 /// Each file with tests checks something.
 complaints check_tests(const source_tree& tree);
 

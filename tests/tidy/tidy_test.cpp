@@ -216,6 +216,18 @@ CAF_TEST(too many public headers and a header without a word are found) {
   expect_one(check_headers({{"wal/a.hpp", "#pragma once\n"}}), "wal/a.hpp");
 }
 
+CAF_TEST(the spellings of a generation of CAF stay in its files) {
+  expect_none(check_caf_spellings(project()));
+  expect_one(check_caf_spellings({{"net/a.cpp", "#if CAF_VERSION\n"}, {"net/a_v0_17.cpp", "caf::atom"}}), "net/a.cpp");
+}
+
+CAF_TEST(each local message has its own id) {
+  expect_none(check_message_ids(project()));
+  expect_one(check_message_ids(
+               {{"a.hpp", "\nKOMMANDER_LOCAL_MESSAGE(20'200, a)"}, {"b.hpp", "\nKOMMANDER_LOCAL_MESSAGE(20200, b)"}}),
+             "a.hpp has already");
+}
+
 CAF_TEST(tests that check nothing are found) {
   expect_one(check_tests({{"tests/a.cpp", "CAF_TEST"
                                           "(nothing) { f(); }\n"}}),

@@ -21,6 +21,9 @@ void change_release(cluster& servers, client& user, std::size_t node, const std:
   user.await_progress(100);
   CAF_CHECK(servers.terminate(node) == ending{});
   servers.program(node) = program;
+  auto trial = servers.command_line(node);
+  trial.emplace_back("--check");
+  CAF_CHECK(run_program(servers.scratch(), trial).says("This release reads all 3 partitions"));
   servers.start(node);
   user.await_ready(node);
 }
@@ -66,6 +69,8 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     CAF_MESSAGE(refused.output);
     CAF_CHECK(refused.end == (ending{cannot_run, 0}));
     CAF_CHECK(refused.says("the log has format 2, but this release reads only formats 1 to 1"));
+    line.emplace_back("--check");
+    CAF_CHECK(run_program(servers.scratch(), line).end == (ending{cannot_run, 0}));
     servers.start(2);
     user.await_ready(2);
     CAF_CHECK_EQUAL(user.verdict(), "");

@@ -32,7 +32,7 @@ inline constexpr bool understands =
 
 /// True if a `Handle` accepts a `Request` as its only argument.
 template <class Handle, class Request>
-inline constexpr bool accepts = caf::response_type_unbox<caf::signatures_of_t<Handle>, type_list<Request>>::valid;
+inline constexpr bool accepts = caf::response_type_unbox<typename Handle::signatures, type_list<Request>>::valid;
 
 // -- actors ---------------------------------------------------------------------------------------------------------
 

@@ -72,7 +72,7 @@ public:
 
 class single_element : public caf::mailbox_element, public single_value<caf::type_erased_tuple> {
 public:
-  single_element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& next, const value_type& type,
+  single_element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& route, const value_type& type,
                  void* value);
   ~single_element() override;
 
@@ -155,8 +155,8 @@ template <kommander::cafx::declared_message T>
 class caf::mailbox_element_vals<T> final : public kommander::cafx::single_element {
 public:
   template <class Value>
-  mailbox_element_vals(strong_actor_ptr&& from, message_id id, forwarding_stack&& next, Value&& value)
-    : single_element{std::move(from), id, std::move(next), kommander::cafx::value_type_of<T>::operations, &held_},
+  mailbox_element_vals(strong_actor_ptr&& from, message_id id, forwarding_stack&& route, Value&& value)
+    : single_element{std::move(from), id, std::move(route), kommander::cafx::value_type_of<T>::operations, &held_},
       held_(std::forward<Value>(value)) {}
 
 private:
