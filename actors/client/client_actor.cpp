@@ -11,6 +11,7 @@
 #include "actors/client/client_core.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "kommander/call.hpp"
 #include "kommander/config.hpp"
 #include "kommander/hash.hpp"
 #include "kommander/raft.hpp"
@@ -31,7 +32,9 @@ struct connect_again {
 struct connect_now {};
 
 struct connect_outcome {
-  raft_actor handle; ///< Invalid after a failure.
+  raft_actor handle;        ///< Invalid after a failure.
+  std::string problem = {}; ///< Cause of the failure.
+  node_info found = {};     ///< Node that has answered. Id 0: not asked.
 };
 
 using client_base = client_actor::extend<caf::reacts_to<client_tick>, caf::reacts_to<connect_again>>;
@@ -64,6 +67,21 @@ using write_promise = caf::typed_response_promise<client_write_result>;
 using read_promise = caf::typed_response_promise<client_read_result>;
 using query_promise = caf::typed_response_promise<client_query_result>;
 
+/// Asks the node for its identity, unless the configuration has its id and names no cluster.
+connect_outcome identify(const raft_actor& node, const endpoint& where, milliseconds timeout,
+                         const client_security& wanted) {
+  auto names_cluster = wanted.cluster_id != client_security{}.cluster_id;
+  if (wanted.node && !names_cluster)
+    return {node};
+  auto state = call(node, get_status{{system_partition}}, timeout);
+  if (!state)
+    return {{}, to_string(where) + " accepts connections, but does not answer"};
+  if (names_cluster && state->cluster_id != wanted.cluster_id)
+    return {
+      {}, to_string(where) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + wanted.cluster_id + "\""};
+  return {node, {}, wanted.node ? node_info{} : state->self};
+}
+
 /// Connecting blocks, so each remote node has a connector with a thread of its own.
 connector_actor::behavior_type connector(connector_actor::pointer self, endpoint where, milliseconds timeout,
                                          const client_security& security) {
@@ -71,7 +89,7 @@ connector_actor::behavior_type connector(connector_actor::pointer self, endpoint
   return {
     [=](const connect_now&) {
       auto found = connect(self->system(), where, timeout, security);
-      return connect_outcome{found ? *found : raft_actor{}};
+      return found ? identify(*found, where, timeout, security) : connect_outcome{{}, found.error().message};
     },
   };
 }
@@ -102,11 +120,13 @@ struct known_node {
   connector_actor connector; ///< Invalid for nodes in this process.
   raft_actor handle;         ///< Invalid while the node is disconnected.
   endpoint address;          ///< Port 0: the node is in this process.
+  std::string name;          ///< Name for errors.
+  std::string problem;       ///< Reason why the last attempt to connect has failed. Empty: it has not.
 };
 
 /// Returns the problem with a node's description, or an empty text.
 std::string problem_of(const client_node& node) {
-  if (!node.id && node.name.empty())
+  if (!node.id && node.name.empty() && (node.local || node.address.port == 0))
     return "a node has neither an id nor a name";
   if (!node.local && (node.address.host.empty() || node.address.port == 0))
     return "node " + (node.id ? to_string(node.id) : "\"" + node.name + "\"")
@@ -114,12 +134,18 @@ std::string problem_of(const client_node& node) {
   return {};
 }
 
-node_id id_of(const client_node& node) {
-  return node.id ? node.id : derive_node_id(node.name);
+std::string label_of(const client_node& node) {
+  return !node.name.empty() ? node.name : node.id ? "node " + to_string(node.id) : to_string(node.address);
 }
 
-client_core_options options_of(const client_config& config) {
+/// A derived id is valid until the node tells its own.
+node_id id_of(const client_node& node) {
+  return node.id ? node.id : derive_node_id(label_of(node));
+}
+
+client_core_options options_of(const client_config& config, std::function<std::string(node_id)> name_of) {
   client_core_options options;
+  options.name_of = std::move(name_of);
   options.sessions.seed = config.seed;
   options.sessions.window_max = config.in_flight_max;
   options.in_flight_max = config.in_flight_max;
@@ -134,7 +160,7 @@ public:
     : client_base::base{actor},
       config_{std::move(config)},
       log_{component_logger("client")},
-      core_{options_of(config_)} {
+      core_{options_of(config_, [this](node_id id) { return name_of(id); })} {
     // nop
   }
 
@@ -185,6 +211,14 @@ public:
 private:
   // -- nodes --------------------------------------------------------------------------------------------------------
 
+  std::string name_of(node_id id) const {
+    const auto* member = core_.map() ? core_.map()->roster.find(id) : nullptr;
+    if (member != nullptr && !member->name.empty())
+      return member->name;
+    auto known = nodes_.find(id);
+    return known != nodes_.end() ? known->second.name : "node " + to_string(id);
+  }
+
   /// Adds a node, or replaces its address or handle.
   void on_node(const client_node& node) {
     if (auto problem = problem_of(node); !problem.empty())
@@ -204,6 +238,7 @@ private:
   void add_node(const client_node& node) {
     auto id = id_of(node);
     auto& known = nodes_[id];
+    known.name = label_of(node);
     if (node.local)
       return use(id, node.local, true);
     known.address = node.address;
@@ -215,24 +250,37 @@ private:
 
   void connect_to(node_id id) {
     auto found = nodes_.find(id);
-    if (found == nodes_.end() || !found->second.connector)
-      return; // the node was replaced by one in this process
+    if (found == nodes_.end() || !found->second.connector || found->second.handle)
+      return; // the node was replaced
     auto by = found->second.connector;
     request(by, caf::infinite, connect_now{})
-      .then([=, this](const connect_outcome& outcome) { on_connected(id, by, outcome.handle); },
-            [](const caf::error&) {});
+      .then([=, this](const connect_outcome& outcome) { on_connected(id, by, outcome); }, [](const caf::error&) {});
   }
 
-  void on_connected(node_id id, const connector_actor& by, const raft_actor& handle) {
+  void on_connected(node_id id, const connector_actor& by, const connect_outcome& outcome) {
     auto found = nodes_.find(id);
     if (found == nodes_.end() || found->second.connector != by)
       return;
     core_.tick(now());
-    if (handle)
-      use(id, handle, false);
+    found->second.problem = outcome.problem;
+    if (outcome.found.id && outcome.found.id != id)
+      correct_id(id, outcome);
+    else if (outcome.handle)
+      use(id, outcome.handle, false);
     else
       delayed_send(this, config_.reconnect_delay, connect_again{id});
     go_on();
+  }
+
+  /// Nodes name their leaders by id, so the client must know each connection by its true id.
+  void correct_id(node_id assumed, const connect_outcome& outcome) {
+    auto spare = std::move(nodes_.extract(assumed).mapped());
+    if (auto& known = nodes_[outcome.found.id]; !known.handle) {
+      std::swap(known, spare);
+      known.name = outcome.found.name;
+      use(outcome.found.id, outcome.handle, false);
+    }
+    caf::anon_send_exit(spare.connector, caf::exit_reason::user_shutdown);
   }
 
   void use(node_id id, const raft_actor& handle, bool local) {
@@ -247,7 +295,7 @@ private:
     if (found == nodes_.end())
       return;
     auto& [id, node] = *found;
-    log_->info("node {} is disconnected: {}", id.value(), system().render(down.reason));
+    log_->info("{} is disconnected", name_of(id));
     node.handle = raft_actor{};
     core_.tick(now());
     core_.disconnected(id);
@@ -356,7 +404,8 @@ private:
           on_answer(order, verdict);
         },
         [=, this](const caf::error& why) {
-          on_answer(order, {status::replication_failed, {}, "a node did not answer: " + system().render(why)});
+          on_answer(order,
+                    {status::replication_failed, {}, name_of(order.node) + " did not answer: " + system().render(why)});
         });
   }
 
@@ -395,6 +444,11 @@ private:
   }
 
   void deliver(client_end& end) {
+    if (end.code == status::proposal_timeout || end.code == status::node_is_not_leader
+        || (end.code == status::errored && end.attempts == 0))
+      for (const auto& [id, node] : nodes_)
+        if (!node.problem.empty())
+          end.reason += "; " + name_of(id) + ": " + node.problem;
     if (auto write = writes_.extract(end.request); !write.empty()) {
       auto& last = write.mapped().last;
       if (end.code != status::success)
@@ -435,7 +489,7 @@ result<done> check(const client_config& config) {
     if (auto problem = problem_of(node); !problem.empty())
       return invalid_argument(problem);
     if (!ids.insert(id_of(node)).second)
-      return invalid_argument("nodes names node " + to_string(id_of(node)) + " twice");
+      return invalid_argument("nodes names " + label_of(node) + " twice");
   }
   if (config.in_flight_max < 1 || config.in_flight_max > 64)
     return invalid_argument("in_flight_max is " + std::to_string(config.in_flight_max)

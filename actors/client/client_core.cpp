@@ -54,7 +54,8 @@ void client_core::disconnected(node_id node) {
   nodes_.erase(node);
   if (map_asked_ == node)
     map_answered(node, nullptr);
-  node_verdict lost{status::replication_failed, {}, "node " + to_string(node) + " was lost before it answered"};
+  wants_map_ = true; // another node may have replaced it
+  node_verdict lost{status::replication_failed, {}, options_.name_of(node) + " was lost before it answered"};
   for (auto& [number, request] : requests_)
     if (request.node == node)
       abandon(number, request, lost);
@@ -122,8 +123,7 @@ void client_core::tick(time_point now) {
     auto before = now_ - options_.attempt_timeout;
     for (auto& [number, request] : requests_)
       if (request.node && request.sent <= before)
-        abandon(number, request,
-                {status::proposal_timeout, {}, "node " + to_string(request.node) + " does not answer"});
+        abandon(number, request, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not answer"});
     if (map_asked_ && map_asked_at_ <= before)
       map_answered(map_asked_, nullptr);
   }
@@ -314,7 +314,8 @@ void client_core::abandon(request_number number, open_request& request, const no
 void client_core::failed(request_number number, open_request& request, node_id node, const node_verdict& verdict) {
   auto what = remedy_for(verdict.code);
   request.trouble = verdict;
-  wants_map_ = wants_map_ || verdict.code == status::not_hosted;
+  auto is_leader_new = verdict.leader && !nodes_.contains(verdict.leader); // the roster has its address
+  wants_map_ = wants_map_ || verdict.code == status::not_hosted || is_leader_new;
   if (what == remedy::repeat && request.what.is_write)
     request.is_unknown = true;
   auto& queue = queues_[*request.partition];
@@ -407,10 +408,10 @@ void client_core::end_late(request_map::iterator at) {
   auto& request = at->second;
   if (request.is_unknown || (request.node && request.what.is_write))
     return end(at, status::proposal_timeout, "no answer in time, so it is unknown whether the write was applied");
+  if (request.node)
+    return end(at, status::proposal_timeout, options_.name_of(request.node) + " has not answered in time");
   if (request.trouble.code != status::success)
     return end(at, request.trouble.code, std::move(request.trouble.reason));
-  if (request.node)
-    return end(at, status::proposal_timeout, "no answer in time");
   end(at, status::errored,
       nodes_.empty() ? "no node could be reached in time" : "the request could not be sent in time");
 }

@@ -20,6 +20,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -44,6 +45,8 @@ struct client_core_options {
   duration backoff_max = std::chrono::milliseconds{500}; ///< Maximum pause of a partition.
   duration map_backoff_max = std::chrono::milliseconds{100}; ///< Maximum pause between two requests for the map.
   duration attempt_timeout = std::chrono::seconds{5};        ///< Time after which a node counts as silent.
+  /// Returns the name of a node for errors.
+  std::function<std::string(node_id)> name_of = [](node_id id) { return "node " + to_string(id); };
 };
 
 using request_number = tagged_number<struct request_number_tag>;

@@ -3,10 +3,12 @@
 #include <cerrno>
 #include <csignal>
 #include <mutex>
+#include <typeinfo>
 #include <utility>
 
 #include <spdlog/formatter.h>
 #include <spdlog/sinks/sink.h>
+#include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include "kommander/detail/library_logger.hpp"
@@ -80,10 +82,18 @@ private:
   spdlog::sink_ptr inner_;
 };
 
+/// True for the logger that spdlog creates by itself. It writes to standard output, which belongs to the application.
+bool is_built_in(const spdlog::logger& logger) {
+  return typeid(logger) == typeid(spdlog::logger) && logger.name().empty() && logger.sinks().size() == 1
+         && std::dynamic_pointer_cast<spdlog::sinks::stdout_color_sink_mt>(logger.sinks().front());
+}
+
 } // namespace
 
 std::shared_ptr<spdlog::logger> make_library_logger(std::string name) {
   auto made = spdlog::default_logger()->clone(std::move(name));
+  if (is_built_in(*spdlog::default_logger()))
+    made->sinks() = {std::make_shared<spdlog::sinks::stderr_color_sink_mt>()};
   for (auto& sink : made->sinks())
     sink = std::make_shared<guarded_sink>(std::move(sink));
   return made;

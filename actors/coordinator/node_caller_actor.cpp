@@ -126,7 +126,7 @@ private:
         || (result.code == status::success && is_unknown && is_in_map(partition)))
       return ask_elsewhere(id, found->second, partition);
     if (result.code != status::success)
-      return refuse(id, result.code, "this node does not know the leader of partition " + to_string(partition));
+      return refuse(id, result.code, result.reason);
     if (!leader)
       return refuse(id, status::node_is_not_leader, "partition " + to_string(partition) + " has no known leader");
     if (is_same_node(leader, parts_.self))
@@ -146,6 +146,8 @@ private:
   void ask_elsewhere(call_id id, open_request& open, partition_id partition) {
     auto map = parts_.links->map();
     auto to = elsewhere_.target(partition, remote_leaders::places_of(map.get(), partition), parts_.self);
+    if (!to && std::holds_alternative<forwarded_request>(open.what) && parts_.routes->find(partition))
+      return ask_here(id, open); // the only replica knows why it does not lead
     if (!to)
       return refuse(id, status::node_is_not_leader, "partition " + to_string(partition) + " has no known leader");
     open.elsewhere = partition;

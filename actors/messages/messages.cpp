@@ -162,13 +162,26 @@ failure failure_of(const caf::error& why) {
     return {status::proposal_timeout, "the node has not answered in time; the outcome is unknown"};
   if (why == caf::sec::unexpected_message)
     return {status::unauthorized,
-            "the node does not accept this request from this client: the setting client_rights of the "
-            "node must be administration"};
+            "the node does not accept this request from this client: changes and get_settings need client_rights = "
+            "administration, and stop and join work only in the node's own process"};
   if (why.category() != error_category)
     return {status::replication_failed, "the node does not run, or has ended"};
   const auto& reason = why.context();
   return {static_cast<status>(why.code()),
-          reason.match_elements<std::string>() ? reason.get_as<std::string>(0) : std::string{}};
+          reason.match_elements<std::string>()
+            ? reason.get_as<std::string>(0)
+            : "the request has failed on the node: " + std::string{to_string(static_cast<status>(why.code()))}};
+}
+
+failure failure_of(const propose_batch_result& batch) {
+  failure worst{status::success, {}};
+  for (const auto& each : batch.results) {
+    if (each.code == status::success)
+      return {status::success, {}};
+    if (worst.code == status::success || outcome(each.code) == proposal_outcome::unknown)
+      worst = {each.code, each.reason};
+  }
+  return worst;
 }
 
 proposal_outcome outcome(const caf::error& why) noexcept {

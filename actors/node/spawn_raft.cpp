@@ -49,17 +49,19 @@ void provide_descriptors(const raft_config& config) {
 
 // -- members ------------------------------------------------------------------------------------------------------
 
+std::string listed_name(node_id id, const node_names& names) {
+  auto named = names.find(id);
+  return named != names.end() ? named->second : "node " + to_string(id);
+}
+
 /// Two initial members at one address would wait for each other forever. Port 0 is not an address.
 result<done> check_addresses(const std::vector<node_info>& nodes, const std::map<node_id, std::string>& names) {
-  auto name_of = [&](node_id id) {
-    auto named = names.find(id);
-    return named != names.end() ? named->second : "node " + to_string(id);
-  };
   std::map<endpoint, node_id> seen;
   for (const auto& node : nodes)
     if (auto [at, is_new] = seen.emplace(node.address, node.id); !is_new && node.address.port != 0)
-      return invalid_argument("the list of members has " + name_of(at->second) + " and " + name_of(node.id)
-                              + " at the same address, " + to_string(node.address) + ": use one address per node");
+      return invalid_argument("the list of members has " + listed_name(at->second, names) + " and "
+                              + listed_name(node.id, names) + " at the same address, " + to_string(node.address)
+                              + ": use one address per node");
   return done{};
 }
 
@@ -75,7 +77,7 @@ result<std::vector<node_info>> nodes_of(const node_info& self, const static_disc
     if (!nodes[i].id)
       return invalid_argument("the list of members has a member at " + to_string(nodes[i].address) + " without an id");
     if (i > 0 && nodes[i].id == nodes[i - 1].id)
-      return invalid_argument("the list of members has node " + to_string(nodes[i].id) + " twice, at "
+      return invalid_argument("the list of members has " + listed_name(nodes[i].id, bootstrap.names) + " twice, at "
                               + to_string(nodes[i - 1].address) + " and at " + to_string(nodes[i].address));
   }
   // A node that joins may have the address of a lost member that is still in the list.
@@ -334,6 +336,9 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
   node.net = std::move(parts.transport);
   node.routes = std::make_shared<partition_routes>();
   node.links = std::make_shared<node_directory>();
+  for (const auto& member : parts.bootstrap.members)
+    if (!member.name.empty())
+      parts.bootstrap.names.emplace(without_disk(member.id), member.name);
   node.links->set_names(parts.bootstrap.names);
   node.seed = config.election_seed != 0 ? config.election_seed : random_number();
   auto self = own_info(config, parts.bootstrap);

@@ -1,9 +1,5 @@
 /// Client of the store. Each function sends a request, and blocks until it ends. Any ordinary thread may call it.
-///
-///   kv::store store{*kommander::spawn_client(system, {.nodes = …})};
-///   store.put("users/ann", "Ann");
-///   auto ann = store.get("users/ann");
-///   store.compare_and_set("users/ann", ann->changed, "Anna"); // unless another client was faster
+/// README.md has an example.
 ///
 /// The part of a key before its last '/' is its folder. Keys of a folder are always in the same partition, so one
 /// transaction can change them, and `scan` and `changes` work within a folder.

@@ -58,6 +58,9 @@ failure failure_of(const caf::error& why);
 /// Returns the outcome for the entry of a failed request. Errors of other categories: unknown.
 proposal_outcome outcome(const caf::error& why) noexcept;
 
+/// A batch has failed if none of its entries has succeeded. The outcome is then unknown if that of any entry is.
+failure failure_of(const propose_batch_result& batch);
+
 /// Returns the status and the reason of a result. Results without a status are successful.
 template <class Result>
 failure failure_of(const Result& from) {

@@ -19,8 +19,8 @@ namespace kommander {
 
 /// Node of the cluster, and how the client reaches it.
 struct client_node {
-  node_id id = {};       ///< 0: derived from the name.
-  std::string name = {}; ///< Name as in the node's settings. Not needed with an id.
+  node_id id = {};       ///< 0: the node at `address` tells it. With `local`: derived from the name.
+  std::string name = {}; ///< Name as in the node's settings. Not needed with an id or an address.
   endpoint address = {}; ///< Address of the client port. The client reconnects by itself.
   raft_actor local = {}; ///< Handle of a node in this process, which needs no port.
 };

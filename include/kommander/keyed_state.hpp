@@ -86,7 +86,7 @@ public:
 
 struct keyed_state_options {
   /// Folder with one file per partition, created if it is missing. Each node needs its own. It belongs to the log: delete
-  /// both together, or put it into `data_dir`. Otherwise a new cluster skips its first entries. Empty: the data are only in
+  /// both together, or put it into `data_dir`. A new cluster refuses the files of an old one. Empty: the data are only in
   /// memory. Then the log is never compacted, and each start delivers it again.
   std::string folder = {};
   std::uint64_t save_every = 10'000; ///< Applied entries of a partition between two writes of its file, at least 1.

@@ -41,7 +41,7 @@ struct static_discovery {
   /// First members; all of them must be started with the same list. With `join`: members of the existing cluster.
   std::vector<node_info> members;
   bool join = false;                         ///< True if a node with an empty log joins an existing cluster.
-  std::map<node_id, std::string> names = {}; ///< Names for the log lines. Default: the node's id.
+  std::map<node_id, std::string> names = {}; ///< Names for the log lines. Default: those in `members`.
 };
 
 /// Possible member of the cluster, found by discovery. The replicated log alone decides which nodes are members and

@@ -132,6 +132,25 @@ CAF_TEST(requests wait for the map and then go to the owners of their keys) {
   CAF_CHECK(end.request == high && end.partition == q && end.node == a && end.code == status::success);
 }
 
+CAF_TEST(the client looks for new nodes after an unknown leader or a lost connection) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::node_is_not_leader, node_id{4});
+  x.refresh(two_partitions(2));
+  CAF_CHECK(!x.core.take_refresh());
+  x.core.disconnected(c);
+  CAF_CHECK(x.core.take_refresh());
+}
+
+CAF_TEST(a late read names the silent node in place of an earlier refusal) {
+  auto x = client::ready({.attempt_timeout = 1min, .name_of = [](node_id id) { return "n" + to_string(id); }});
+  x.read(5, read_policy::leader);
+  x.answer(x.next(), status::node_is_not_leader);
+  auto silent = x.next().node;
+  x.pass(10s);
+  CAF_CHECK_EQUAL(x.end().reason, "n" + to_string(silent) + " has not answered in time");
+}
+
 CAF_TEST(one node at a time is asked for the map) {
   client x;
   for (auto node : {a, b, c})

@@ -50,6 +50,11 @@ struct fixture {
 
 constexpr partition_id p{1};
 
+template <class Answer>
+bool fails_with(const result<Answer>& answer, const std::string& words) {
+  return !answer && answer.error().message.find(words) != std::string::npos;
+}
+
 } // namespace
 
 CAF_TEST_FIXTURE_SCOPE(call_tests, fixture)
@@ -131,6 +136,7 @@ CAF_TEST(wrong members in the settings are refused by name) {
   CAF_CHECK(says(refusal("n2@127.0.0.1:7002,n3@127.0.0.1:7003", ""), "does not name this node, n1"));
   CAF_CHECK(says(refusal("n1@127.0.0.1", ""), "initial_members: "));
   CAF_CHECK(says(refusal("", "127.0.0.1:7002,x"), "join: "));
+  CAF_CHECK(says(refusal("n1@127.0.0.1:7001,n1@127.0.0.1:7002", ""), "has n1 twice"));
 }
 
 CAF_TEST(a request to join ends with a reason if a first member is missing) {
@@ -146,7 +152,43 @@ CAF_TEST(a request to join ends with a reason if a first member is missing) {
   auto late = call(*node, join{}, std::chrono::seconds{30});
   CAF_REQUIRE(!late);
   CAF_CHECK_NOT_EQUAL(late.error().message.find("first members"), std::string::npos);
+  CAF_CHECK(fails_with(call(*node, wait_for_leader{p, {}, settings.join_timeout}), "n2 at 127.0.0.1"));
+  CAF_CHECK(fails_with(call(*node, checkpoint{p, false}), "n2 at 127.0.0.1"));
   call(*node, stop{});
+}
+
+CAF_TEST(a batch fails if none of its entries succeeds) {
+  auto entry_with = [](status code) { return propose_result{code, {}, {}, {}, {}}; };
+  auto full = entry_with(status::proposal_queue_full);
+  CAF_CHECK(checked(propose_batch_result{{full, entry_with(status::success)}}));
+  CAF_CHECK(fails_with(checked(propose_batch_result{{full, full}}), "proposal_queue_full"));
+  CAF_CHECK(fails_with(checked(propose_batch_result{{full, entry_with(status::proposal_timeout), full}}), "timeout"));
+}
+
+CAF_TEST(a client needs only an address and tells why it cannot use a node) {
+  raft_config settings;
+  settings.node_name = "n1";
+  auto node = start(settings);
+  CAF_REQUIRE(node && call(*node, join{}));
+  auto port = publish_client_port(system, *node, {"127.0.0.1", 0});
+  CAF_REQUIRE(port);
+  app_config other_config;
+  caf::actor_system other{other_config};
+  auto write = [&](const client_node& to, const std::string& cluster, int seconds) {
+    client_config wanted{{to}};
+    wanted.security.cluster_id = cluster;
+    auto client = spawn_client(other, wanted).value();
+    auto answer = call(client, client_write{"key", "T", "x", std::chrono::seconds{seconds}});
+    if (answer)
+      CAF_CHECK(call(client, client_read{"key"})->node == derive_node_id("n1"));
+    caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+    return answer;
+  };
+  CAF_CHECK(write({.address = *port}, "default", 30));
+  CAF_CHECK(write({.name = "wrong", .address = *port}, "default", 30));
+  CAF_CHECK(fails_with(write({.address = *port}, "staging", 2), "belongs to cluster \"default\""));
+  call(*node, stop{});
+  CAF_CHECK(fails_with(write({.name = "n1", .address = *port}, "default", 2), "n1: cannot connect"));
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -190,3 +190,21 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
     x.check_replicas();
   }
 }
+
+CAF_TEST(a forwarded request tells why the node has no cluster) {
+  testing::cluster nodes{word_cluster::make};
+  CAF_REQUIRE(nodes.start(1).ok());
+  auto early = nodes.call(1, propose{p, "a", "x"});
+  CAF_REQUIRE(!early);
+  CAF_CHECK_NOT_EQUAL(early.error().message.find("partition map"), std::string::npos);
+}
+
+CAF_TEST(errors name a removed member) {
+  word_cluster nodes;
+  nodes.scheduler.run_for(5s);
+  nodes.stop(3);
+  CAF_REQUIRE(nodes.call(1, remove_member(node_id{3})));
+  auto gone = nodes.call(1, get_status{.node = node_id{3}});
+  CAF_REQUIRE(!gone);
+  CAF_CHECK(gone.error().message.starts_with("there is no status of " + nodes.config_of(3).node_name + ":"));
+}

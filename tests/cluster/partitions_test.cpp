@@ -360,7 +360,7 @@ CAF_TEST(before the map is known requests are refused and waits continue) {
   CAF_REQUIRE(cluster.start(1).ok());
   auto early = cluster.propose(1, p, "x");
   CAF_CHECK(early.code == status::restore_in_progress);
-  CAF_CHECK_EQUAL(early.reason, "this node does not know the partition map yet");
+  CAF_CHECK(early.reason.starts_with("this node does not know the partition map yet"));
   CAF_CHECK(outcome(early.code) == proposal_outcome::not_applied);
   CAF_CHECK(cluster.await(cluster.ask<leader_result>(cluster.node(1), get_leader{p})).code
             == status::restore_in_progress);

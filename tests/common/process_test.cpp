@@ -89,6 +89,19 @@ CAF_TEST(a log line without a reader is lost and raises no signal) {
   CAF_CHECK_EQUAL(sigismember(&pending, SIGPIPE), 0);
 }
 
+CAF_TEST(log lines go to standard error unless the application has a logger) {
+  int ends[2] = {-1, -1};
+  CAF_REQUIRE_EQUAL(pipe2(ends, O_NONBLOCK), 0);
+  auto before = dup(STDERR_FILENO);
+  dup2(ends[1], STDERR_FILENO);
+  make_library_logger("kommander.process_test")->error("one");
+  dup2(before, STDERR_FILENO);
+  char first = 0;
+  CAF_CHECK_EQUAL(read(ends[0], &first, 1), 1);
+  for (auto descriptor : {before, ends[0], ends[1]})
+    close(descriptor);
+}
+
 CAF_TEST(no file gets the number of a closed standard stream) {
   auto first_file = [] {
     close(STDIN_FILENO);

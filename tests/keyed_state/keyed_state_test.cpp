@@ -151,4 +151,6 @@ CAF_TEST(a new cluster refuses the data of another one) {
     },
     "the partition has started with the data of another cluster");
   CAF_CHECK(failure.find("the state machine has data of cluster") != std::string::npos);
+  auto refused = fresh.call(1, propose{one, "key", "new"});
+  CAF_CHECK(!refused && refused.error().message.find("data of cluster") != std::string::npos);
 }

@@ -108,9 +108,10 @@ void node_impl::deliver(const std::vector<wait_answer>& answers) {
     if (promise != nullptr && answer.code == status::unknown_partition)
       promise->deliver(on_get_leader({answer.absent}));
     else if (promise != nullptr)
-      promise->deliver(leader_result{
-        answer.code, parts_.links->describe(answer.leader), answer.term,
-        answer.code == status::proposal_timeout ? answer.reason + parts_.links->silent_text() : answer.reason});
+      promise->deliver(leader_result{answer.code, parts_.links->describe(answer.leader), answer.term,
+                                     answer.code == status::proposal_timeout
+                                       ? answer.reason + parts_.links->silent_text() + awaited_text()
+                                       : answer.reason});
     else
       std::get<operation_promise>(found.mapped()).deliver(operation_result{answer.code, answer.reason});
   }

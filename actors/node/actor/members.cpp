@@ -205,6 +205,9 @@ void node_impl::follow_roster(const cluster_roster& roster) {
       link.member = false;
       link.until = now() + guest_time;
     }
+  for (const auto& former : roster_.members)
+    if (roster.find(former.id) == nullptr && !former.name.empty())
+      parts_.links->add_name(former.id, former.name); // later errors and log lines still need it
   roster_ = roster;
   publish_links();
   send(swim_, std::move(members));

@@ -164,6 +164,7 @@ private:
   std::optional<operation_result> refuse(partition_id partition) const;
   /// Returns the reason why `partition` does not run on this node.
   operation_result absence(partition_id partition) const;
+  std::string awaited_text() const;
   /// Returns a partition that exists on other nodes only, or null.
   const partition_info* placed_elsewhere(partition_id id) const;
   node_info host_of(partition_id id) const;

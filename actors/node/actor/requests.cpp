@@ -143,7 +143,7 @@ operation_result node_impl::absence(partition_id partition) const {
   if (leadership_.find(partition) != nullptr)
     return {status::restore_in_progress, name + " is starting on this node"};
   if (!hosting_.map())
-    return {status::restore_in_progress, "this node does not know the partition map yet"};
+    return {status::restore_in_progress, "this node does not know the partition map yet" + awaited_text()};
   if (const auto* elsewhere = placed_elsewhere(partition))
     return {status::not_hosted,
             name + " is on " + parts_.links->short_names(without_disks(elsewhere->placement.replicas))};
@@ -151,6 +151,17 @@ operation_result node_impl::absence(partition_id partition) const {
     return {status::unknown_partition, name + " was removed"};
   return {status::unknown_partition,
           "there is no " + name + "; this cluster has partitions " + partitions_text(*hosting_.map())};
+}
+
+/// Returns the nodes that a node without a cluster depends on, for the end of an error. Empty: it has a cluster.
+std::string node_impl::awaited_text() const {
+  if (parts_.identity->card().cluster != 0 || parts_.contacts.empty())
+    return {};
+  std::string nodes;
+  for (const auto& peer : parts_.contacts)
+    nodes += (nodes.empty() ? "" : ", ") + parts_.links->name_of(peer.id);
+  return (founding_ ? "; a new cluster begins when all other first members run: " : "; this node asks to join through ")
+         + nodes;
 }
 
 const partition_info* node_impl::placed_elsewhere(partition_id id) const {

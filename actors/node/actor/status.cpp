@@ -43,8 +43,8 @@ std::set<partition_id> node_impl::partitions_in(const std::vector<partition_id>&
 /// Asks another member. Without its answer, the caller gets an error with the reason.
 caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
   auto promise = make_response_promise<status_promise>();
-  auto refuse_with = [=](status code, const std::string& reason) mutable {
-    promise.deliver(error_of({code, "there is no status of node " + to_string(query.node) + ": " + reason}));
+  auto refuse_with = [=, name = parts_.links->short_name(query.node)](status code, const std::string& reason) mutable {
+    promise.deliver(error_of({code, "there is no status of " + name + ": " + reason}));
   };
   request(caller_, caf::infinite,
           status_question{parts_.links->with_disk(query.node), {query.partitions, query.leading}})

@@ -27,7 +27,7 @@ std::string explain(status code, partition_id partition) {
       return "this node lost the leadership of " + where + "; the entries may still be committed";
     case status::storage_failed: return where + " could not write its log; other nodes may still commit the entries";
     case status::active_proposal: return "a leadership transfer of " + where + " is still in progress";
-    case status::member_not_found: return "the target is not a member of " + where;
+    case status::member_not_found: return "the target does not vote in " + where + ", or there is no other voter";
     default: return where + ": " + std::string{to_string(code)};
   }
 }

@@ -65,6 +65,9 @@ std::optional<control_result> partition_impl::refuse_handover(const handover_req
   auto changes = !group.settled || pending_ || range_export_ || delivery_.state().owner().fence();
   if (changes)
     return refused(status::active_proposal, "its group or its content is being changed");
+  if (std::ranges::binary_search(group.learners, request.target))
+    return refused(status::member_not_found,
+                   parts_.links->short_name(request.target) + " is still a learner in it; repeat the request soon");
   if (!std::ranges::binary_search(group.voters, request.target))
     return refused(status::member_not_found, parts_.links->short_name(request.target) + " does not vote in it");
   if (auto reason = refuse_target(request.target); !reason.empty())
@@ -82,7 +85,7 @@ caf::result<control_result> partition_impl::on_handover(const handover_request& 
     stepped(0);
     return std::move(*refused);
   }
-  log_->info("partition {}: transferring leadership to {} for balance", partition_.value(),
+  log_->info("partition {}: transferring leadership to {}", partition_.value(),
              parts_.links->short_name(request.target));
   auto promise = make_response_promise<control_promise>();
   step(transfer_input{callers_.add(transfer_promise{promise}), request.target});

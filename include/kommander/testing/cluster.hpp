@@ -132,11 +132,11 @@ public:
 
   /// Sends a request to a node, and runs until its answer arrives. Throws if the node does not run.
   template <class Request>
-  result<answer_of<Request>> call(std::size_t number, Request request) {
+  call_result<answer_of<Request>> call(std::size_t number, Request request) {
     auto open = ask<answer_of<Request>>(node(number), std::move(request));
     scheduler.run_until([&] { return open->done(); }, std::chrono::minutes{10});
     if (open->error && open->error->category() == error_of({status::errored, {}}).category())
-      return failure_of(*open->error); // the node has refused the request
+      return result<answer_of<Request>>{failure_of(*open->error)}; // the node has refused the request
     return checked(await(open));
   }
 
