@@ -42,6 +42,10 @@ KOMMANDER_INSPECT(partition_map, x.version, x.partitions, x.operations, x.next_i
 KOMMANDER_INSPECT(change_partitions, x.what, x.partition, x.other, x.routed, x.range, x.boundary,
                   x.application_moves_data, x.allow_unowned_range, x.force, x.operation, x.replication_factor,
                   x.timeout, x.wait, x.preferred)
+KOMMANDER_INSPECT(create_partition, x.partition, x.routed, x.range, x.replication_factor, x.timeout)
+KOMMANDER_INSPECT(remove_partition, x.partition, x.allow_unowned_range, x.timeout)
+KOMMANDER_INSPECT(split_partition, x.source, x.boundary, x.target, x.application_moves_data, x.timeout)
+KOMMANDER_INSPECT(merge_partitions, x.survivor, x.source, x.application_moves_data, x.timeout)
 KOMMANDER_INSPECT(change_result, x.code, x.operation, x.partition, x.current, x.phase, x.reason)
 KOMMANDER_INSPECT(get_membership)
 KOMMANDER_INSPECT(membership, x.self, x.roster, x.suspects, x.dead)

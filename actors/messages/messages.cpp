@@ -45,33 +45,34 @@ change_partitions change_of(map_change what, partition_id partition = {}) {
 
 } // namespace
 
-change_partitions create_partition(partition_id id) {
-  return change_of(map_change::create, id);
-}
-
-change_partitions create_partition(const hash_range& range, partition_id id) {
-  auto result = create_partition(id);
-  result.routed = true;
+create_partition::operator change_partitions() const {
+  auto result = change_of(map_change::create, partition);
+  result.routed = routed;
   result.range = range;
+  result.replication_factor = replication_factor;
+  result.timeout = timeout;
   return result;
 }
 
-change_partitions remove_partition(partition_id id, bool allow_unowned_range) {
-  auto result = change_of(map_change::remove, id);
+remove_partition::operator change_partitions() const {
+  auto result = change_of(map_change::remove, partition);
   result.allow_unowned_range = allow_unowned_range;
+  result.timeout = timeout;
   return result;
 }
 
 change_partitions remove_lost(partition_id id, bool allow_unowned_range) {
-  auto result = remove_partition(id, allow_unowned_range);
+  change_partitions result = remove_partition{id, allow_unowned_range};
   result.force = true;
   return result;
 }
 
-change_partitions split_partition(partition_id source, std::uint32_t boundary, partition_id target) {
+split_partition::operator change_partitions() const {
   auto result = split_unrouted(source, target);
   result.routed = true;
   result.boundary = boundary;
+  result.application_moves_data = application_moves_data;
+  result.timeout = timeout;
   return result;
 }
 
@@ -81,9 +82,11 @@ change_partitions split_unrouted(partition_id source, partition_id target) {
   return result;
 }
 
-change_partitions merge_partitions(partition_id survivor, partition_id source) {
+merge_partitions::operator change_partitions() const {
   auto result = change_of(map_change::merge, survivor);
   result.other = source;
+  result.application_moves_data = application_moves_data;
+  result.timeout = timeout;
   return result;
 }
 

@@ -124,6 +124,8 @@ result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t>
   if (stored->empty()) {
     std::uint64_t disk = disk_number ? *disk_number : random_number() >> 32 | 1;
     node_id id{disk << 32 | number.value()};
+    if (auto named = log.set_metadata(node_name_key, nodes.known_name(number)); !named)
+      return named.error();
     if (auto written = log.set_metadata(node_id_key, to_string(id)); !written)
       return written.error();
     return id;
@@ -131,10 +133,13 @@ result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t>
   auto ids = parse_node_list(*stored);
   if (!ids || ids->size() != 1)
     return unreadable_value("the log's node id '" + *stored + "'");
-  if (!is_same_node(ids->front(), number))
-    return invalid_argument("the log belongs to " + nodes.short_name(ids->front()) + ", but this node is "
-                            + nodes.short_name(number) + ": give it a log of its own, or its former name");
-  return ids->front();
+  if (is_same_node(ids->front(), number))
+    return ids->front();
+  auto owner = log.get_metadata(node_name_key);
+  auto has_other_name = owner && !owner->empty() && *owner != nodes.known_name(number);
+  return invalid_argument("the log belongs to " + (has_other_name ? *owner : nodes.short_name(ids->front()))
+                          + ", but this node is " + nodes.short_name(number)
+                          + ": give it a log of its own, or its former name");
 }
 
 result<std::uint64_t> read_cluster(wal& log) {

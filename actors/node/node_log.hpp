@@ -37,6 +37,9 @@ result<std::uint8_t> read_format(wal& log);
 /// Opens a log, and checks its format.
 result<std::unique_ptr<wal>> open_log(const wal_factory& factory);
 
+/// Metadata key for the name of the node, for errors.
+inline constexpr const char* node_name_key = "node_name";
+
 /// Metadata key for the setting `cluster_id`.
 inline constexpr const char* cluster_name_key = "cluster_id";
 

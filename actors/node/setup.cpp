@@ -4,6 +4,8 @@
 #include <span>
 #include <type_traits>
 
+#include <caf/io/middleman.hpp>
+
 #include "actors/common/log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "kommander/detail/network_setup.hpp"
@@ -237,6 +239,11 @@ void setup(caf::actor_system_config& config) {
 
 void setup(caf::actor_system_config& config, raft_config& raft) {
   add_settings(config, &raft);
+}
+
+application_config::application_config() {
+  load<caf::io::middleman>();
+  setup(*this, raft);
 }
 
 std::string refused_setting(const caf::actor_system_config& config) {

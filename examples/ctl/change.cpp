@@ -89,8 +89,9 @@ std::size_t unsettled(const partition_map& map, partition_id changed, std::uint3
 
 void create(const options& line) {
   session cluster{line.where};
-  auto request = line.keys ? create_partition(hash_range{line.keys->first, line.keys->second}, partition_id{line.other})
-                           : create_partition(partition_id{line.other});
+  change_partitions request =
+    line.keys ? create_partition(hash_range{line.keys->first, line.keys->second}, partition_id{line.other})
+              : create_partition(partition_id{line.other});
   request.replication_factor = line.factor;
   auto made = change(cluster, line, "creation", request);
   report(line, made, "Created " + name_of(made.partition) + ".");
@@ -119,7 +120,7 @@ void merge(const options& line) {
 void remove(const options& line) {
   session cluster{line.where};
   partition_id id{*line.partition};
-  auto request = remove_partition(id, line.allow_unowned_keys);
+  change_partitions request = remove_partition(id, line.allow_unowned_keys);
   if (line.force) {
     const auto seen = look_at(cluster);
     auto leads = [&](const partition_view& x) { return x.id == id && x.leader_answers; };

@@ -115,7 +115,8 @@ struct get_partition_map {};
 
 enum class map_change : std::uint8_t { create, remove, split, merge, cancel, await, replicate, prefer };
 
-/// Changes the partition map, through any node. Use the functions below. The answer follows when the change is complete,
+/// Changes the partition map, through any node. The requests and functions below convert to this general form.
+/// The answer follows when the change is complete,
 /// refused or rolled back. After `timeout` it is `pending`, and the change continues: `await_operation` waits for its
 /// end. If the outcome is unknown, repeat the request: a completed change is not made twice. Name the id of a new
 /// partition for that.
@@ -136,28 +137,61 @@ struct change_partitions {
   leader_preference preferred = {}; ///< Prefer: the new preference. Not set: none.
 };
 
-/// Creates a partition that owns no keys.
-change_partitions create_partition(partition_id id = {});
+/// Creates a partition.
+struct create_partition {
+  /// The partition owns no keys.
+  create_partition() = default;
+  explicit create_partition(partition_id id) : partition{id} {}
 
-/// Creates a partition that owns `range`. The range must have no owner.
-change_partitions create_partition(const hash_range& range, partition_id id = {});
+  /// The partition owns `keys`, which must have no owner.
+  explicit create_partition(const hash_range& keys, partition_id id = {}) : partition{id}, routed{true}, range{keys} {}
 
-/// Deletes a partition and its data on all nodes. `allow_unowned_range`: its keys may remain without an owner.
-change_partitions remove_partition(partition_id id, bool allow_unowned_range = false);
+  partition_id partition; ///< Id of the new partition. 0: the next free one.
+  bool routed = false;    ///< True if it owns `range`.
+  hash_range range;
+  std::uint32_t replication_factor = 0;      ///< Number of its replicas. 0: as in the rest of the cluster.
+  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+
+  operator change_partitions() const; // NOLINT: implicit on purpose
+};
+
+/// Deletes a partition and its data on all nodes.
+struct remove_partition {
+  partition_id partition = {};
+  bool allow_unowned_range = false;          ///< True if its keys may remain without an owner.
+  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+
+  operator change_partitions() const; // NOLINT: implicit on purpose
+};
+
+/// Moves the keys from `boundary` on to a new partition.
+struct split_partition {
+  partition_id source = {};
+  std::uint32_t boundary = any_key;          ///< First key hash that moves. Default: the middle.
+  partition_id target = {};                  ///< Id of the new partition. 0: the next free one.
+  bool application_moves_data = false;       ///< True if only the owner changes, and no data are copied.
+  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+
+  operator change_partitions() const; // NOLINT: implicit on purpose
+};
+
+/// Moves all data of `source` to `survivor` and removes `source`. Their ranges are neighbours, or both own no keys.
+struct merge_partitions {
+  partition_id survivor = {};
+  partition_id source = {};
+  bool application_moves_data = false;       ///< True if only the owner changes, and no data are copied.
+  std::chrono::milliseconds timeout{60'000}; ///< Time after which the answer is `pending`.
+
+  operator change_partitions() const; // NOLINT: implicit on purpose
+};
 
 /// Deletes a partition that has lost a majority of its disks for good, so that it cannot agree to its removal. Its last
 /// writes may be acknowledged and deleted at the same time, so use `remove_partition` while it has a leader. Operations
 /// in progress at the partition are rolled back.
 change_partitions remove_lost(partition_id id, bool allow_unowned_range = false);
 
-/// Moves the keys from `boundary` on to a new partition. Default: the upper half.
-change_partitions split_partition(partition_id source, std::uint32_t boundary = any_key, partition_id target = {});
-
 /// Moves the data that the state machine selects to a new partition that owns no keys.
 change_partitions split_unrouted(partition_id source, partition_id target = {});
-
-/// Moves all data of `source` to `survivor` and removes `source`. Their ranges are neighbours, or both own no keys.
-change_partitions merge_partitions(partition_id survivor, partition_id source);
 
 /// Rolls an operation back, unless it has reached `operation_phase::committed`.
 change_partitions cancel_operation(operation_id id);
@@ -479,7 +513,9 @@ using log_actor =
 /// Changes of leaders, partitions and members.
 using administration_actor =
   cafx::typed<operation_result(transfer_leadership), operation_result(step_down), operation_result(join),
-              operation_result(stop), change_result(change_partitions), membership_result(change_membership)>;
+              operation_result(stop), change_result(change_partitions), change_result(create_partition),
+              change_result(remove_partition), change_result(split_partition), change_result(merge_partitions),
+              membership_result(change_membership)>;
 
 /// State of the node and of the cluster, and events.
 using status_actor =

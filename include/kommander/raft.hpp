@@ -33,6 +33,13 @@ void setup(caf::actor_system_config& config, raft_config& raft);
 /// The same for a process that is only a client, or that sets the fields of `raft_config` itself.
 void setup(caf::actor_system_config& config);
 
+/// Configuration for the usual application: it loads the middleman and calls `setup`. Derive from it to add options.
+struct application_config : caf::actor_system_config {
+  application_config();
+
+  raft_config raft; ///< Each setting is an option, for example `--kommander.node-name=n1`.
+};
+
 // -- discovery ----------------------------------------------------------------------------------------------------
 
 /// Addresses for the first start of a node. With an empty log, the node is a first member of a new cluster, or joins

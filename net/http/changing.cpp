@@ -33,7 +33,7 @@ partition_id partition_field(const http_question& question, const std::string& n
 http_answer create(const http_services& services, const http_question& question) {
   const auto& body = question.body;
   auto id = partition_field(question, "id");
-  auto what = create_partition(id);
+  change_partitions what = create_partition(id);
   if (body.has("first") || body.has("last"))
     what = create_partition(hash_range{static_cast<std::uint32_t>(body.number("first", key_hash_max)),
                                        static_cast<std::uint32_t>(body.number("last", key_hash_max, key_hash_max))},
@@ -43,7 +43,7 @@ http_answer create(const http_services& services, const http_question& question)
 }
 
 http_answer remove(const http_services& services, const http_question& question) {
-  auto what = remove_partition(question.partition(), question.body.flag("allow_unowned_range"));
+  change_partitions what = remove_partition(question.partition(), question.body.flag("allow_unowned_range"));
   what.force = question.body.flag("force");
   return change(services, question, what);
 }
@@ -63,7 +63,7 @@ http_answer merge(const http_services& services, const http_question& question) 
   if (!question.body.has("source"))
     throw bad_input("\"source\" is missing: the partition that is merged into partition "
                     + to_string(question.partition()));
-  auto what = merge_partitions(question.partition(), partition_field(question, "source"));
+  change_partitions what = merge_partitions(question.partition(), partition_field(question, "source"));
   what.application_moves_data = question.body.flag("application_moves_data");
   return change(services, question, what);
 }

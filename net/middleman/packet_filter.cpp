@@ -178,11 +178,20 @@ void packet_filter::make_empty(cafx::byte_buffer& payload) const {
   cafx::append(payload, cafx::save(&system_, caf::message{}));
 }
 
-/// Leaves only code and category of the error at `offset`.
+/// Leaves only code and category of the error at `offset`, and the reason of the library's own errors.
 packet_verdict packet_filter::strip_error(cafx::byte_buffer& payload, std::size_t offset) const {
   auto error = basp::read_bare_error(cafx::chars(payload).subspan(offset));
   if (!error)
     return packet_verdict::cut;
+  // The head of the message is compared first, so only a plain text is ever read.
+  if (cafx::is_status_error(*error)) {
+    auto code = static_cast<status>(error->code());
+    auto head = cafx::save(&system_, cafx::status_error(code, {}));
+    head.pop_back(); // the length of the text
+    std::string_view rest{cafx::chars(payload).data() + offset, payload.size() - offset};
+    if (std::string reason; rest.starts_with(head) && cafx::load(nullptr, rest.substr(head.size()), reason))
+      error = cafx::status_error(code, reason);
+  }
   payload.resize(offset);
   cafx::append(payload, cafx::save(&system_, *error));
   return packet_verdict::pass;

@@ -308,7 +308,7 @@ bool peer_link_impl::is_accepted(const frame& received, std::string& why) {
   auto& card = content->card;
   card.node = card.node ? card.node : settings_.peer.id;
   if (!is_same_node(card.node, settings_.peer.id))
-    why = "its card names node " + to_string(card.node);
+    why = "its card names " + node_label(card.node);
   else if (settings_.context.objection)
     why = settings_.context.objection(card,
                                       received.kind == frame_kind::welcome ? settings_.peer.address : content->address);

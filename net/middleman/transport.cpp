@@ -76,6 +76,8 @@ result<endpoint> middleman_transport_impl::start(caf::actor_system& system, tran
 
 result<endpoint> middleman_transport_impl::open(caf::actor_system& system, network_access access,
                                                 transport_context context) {
+  if (context.name_of)
+    remember_node_name(context.name_of(context.self.id));
   auto own = context.self.address;
   if (!context.listen_host.empty())
     own.host = context.listen_host;
@@ -113,6 +115,8 @@ result<endpoint> middleman_transport_impl::open(caf::actor_system& system, netwo
 peer_link middleman_transport_impl::open_link(const node_info& peer, bool introduces_itself) {
   auto settings = settings_;
   settings.peer = {without_disk(peer.id), peer.address};
+  if (settings.context.name_of)
+    remember_node_name(settings.context.name_of(peer.id));
   settings.dials = introduces_itself || settings.context.self.id < settings.peer.id;
   return spawn_peer_link(*system_, std::move(settings));
 }

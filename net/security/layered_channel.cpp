@@ -1,3 +1,4 @@
+#include "net/log.hpp"
 #include "net/security/channel.hpp"
 
 namespace kommander::net {
@@ -84,8 +85,8 @@ result<done> layered_channel::accept_peer() {
   peer_ = inner_->peer();
   const auto& outside = outer_->peer();
   if (outside.proved && outside.node && peer_.node && outside.node != peer_.node)
-    return failure{status::unauthorized, "its certificate belongs to node " + to_string(outside.node)
-                                           + ", but it claims to be node " + to_string(peer_.node)};
+    return failure{status::unauthorized, "its certificate belongs to " + node_label(outside.node)
+                                           + ", but it claims to be " + node_label(peer_.node)};
   peer_.name = outside.name;
   open_ = true;
   return done{};

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "net/log.hpp"
 #include "net/security/greeting.hpp"
 #include "net/security/keys.hpp"
 #include "net/security/records.hpp"
@@ -216,14 +217,13 @@ result<done> secret_channel::check_names(const greeting& received) const {
   auto is_node = settings_->purpose == channel_purpose::nodes || dials();
   if (is_node != static_cast<bool>(received.from))
     return refuse(is_node ? "it does not tell its node id"
-                          : "a client must not use the id of node " + to_string(received.from));
+                          : "a client must not use the id of " + node_label(received.from));
   if (received.from && received.from == settings_->self)
     return refuse("it claims to be this node, " + to_string(received.from));
   if (dials() && connection_.expected && received.from != connection_.expected)
-    return refuse("it is node " + to_string(received.from) + ", but node " + to_string(connection_.expected)
-                  + " was dialed");
+    return refuse("it is " + node_label(received.from) + ", but " + node_label(connection_.expected) + " was dialed");
   if (dials() ? received.to != own_.from : received.to && received.to != settings_->self)
-    return refuse("it expects node " + to_string(received.to) + ", but this is node " + to_string(settings_->self));
+    return refuse("it expects " + node_label(received.to) + ", but this is " + node_label(settings_->self));
   return done{};
 }
 

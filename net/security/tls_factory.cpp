@@ -166,8 +166,8 @@ result<done> tls_factory::check_owner(const certificate_name& name) const {
     return done{};
   return failure{status::invalid_argument,
                  "certificate_file: \"" + settings_.certificate_file + "\" names "
-                   + (name.node ? name.label : std::string{name.client ? "a client" : "no node"})
-                   + ", but this is node " + to_string(self_)};
+                   + (name.node ? name.label : std::string{name.client ? "a client" : "no node"}) + ", but this is "
+                   + node_label(self_)};
 }
 
 tls_context_ptr tls_factory::current() const {

@@ -1,4 +1,5 @@
 #include "net/security/tls_verifier.hpp"
+#include "net/log.hpp"
 
 namespace kommander::net {
 
@@ -82,7 +83,7 @@ bool tls_verifier::check_server(const certificate_name& name) {
   if (!name.node && rules_.demand_client_certificate)
     return refuse("the certificate of \"" + name.subject + "\" names no node: it needs a URI kommander:name:<name>");
   if (name.node && expected_ && name.node != expected_)
-    return refuse("the certificate belongs to " + name.label + ", but node " + to_string(expected_)
+    return refuse("the certificate belongs to " + name.label + ", but " + node_label(expected_)
                   + " was dialed: give each node a certificate with its own name");
   return true;
 }

@@ -35,7 +35,9 @@ constexpr deed cancelled_split{"cancelled split", false, true};
 constexpr deed cancelled_merge{"cancelled merge", true, true};
 
 change_partitions request_of(const deed& x) {
-  return x.merges ? merge_partitions(p1, p2) : split_partition(p1);
+  if (x.merges)
+    return merge_partitions{p1, p2};
+  return split_partition{p1};
 }
 
 partition_id source_of(const deed& x) {

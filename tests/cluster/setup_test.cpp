@@ -160,8 +160,7 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"shared-secret=12345", "shared-secret is (hidden), but must be a text"},
     {"heartbeat-intervall=100ms", "there is no such setting; a similar one is kommander.heartbeat-interval"},
     {"auth_mode=\"disabled\"", "there is no such setting; a similar one is kommander.auth-mode"},
-    {"detached-wal-actors=true", "there is no such setting. --long-help lists all settings"},
-    {"port=70000\nport=1", "port is 70000"}};
+    {"detached-wal-actors=true", "there is no such setting. --long-help lists all settings"}};
   for (const auto& [line, complaint] : all) {
     check_refused(block(line), complaint);
     if (cafx::major_version == 0)
@@ -173,7 +172,8 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
                 "kommander.security is a group, but there is no such setting");
   check_refused(block("auth-mode=\"shared_secret\"", "Kommander"),
                 "Kommander.auth-mode is set, but the group's name is kommander");
-  if (cafx::major_version == 0) { // CAF 1.x converts such texts
+  if (cafx::major_version == 0) { // CAF 1.x converts such texts, and has no sections
+    check_refused("[kommander]\nport=70000\nport=1\n", "port is 70000");
     check_refused(block("port=\"4000\""), "port is \"4000\", but must be 0 to 65535");
     check_refused(block("pinned-certificates=\"ab\""), "pinned-certificates is \"ab\", but must be a list");
   }

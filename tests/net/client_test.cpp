@@ -37,7 +37,9 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
     [](const transfer_leadership&) {
       return operation_result{status::success, "transferred"};
     },
-    [](const step_down&) -> caf::result<operation_result> {
+    [](const step_down& x) -> caf::result<operation_result> {
+      if (x.partition)
+        return error_of({status::unknown_partition, "a reason of the library"});
       return caf::make_error(caf::sec::runtime_error, std::string{"an error with content"});
     },
     [](const join&) {
@@ -104,6 +106,10 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
                     {{node_id{4}, {"::1", 7004}, "rack 2", member_role::leaving, roster_version{5}, true}}};
       return map;
     },
+    [](const create_partition&) { return change_result{}; },
+    [](const remove_partition&) { return change_result{}; },
+    [](const merge_partitions&) { return change_result{}; },
+    [](const split_partition& x) { return change_result{status::pending, {}, x.source, {}, {}, "soon"}; },
     [](const change_partitions& x) {
       return change_result{status::pending, operation_id{4},          x.partition,
                            generation{2},   operation_phase::copying, "soon"};
@@ -234,6 +240,13 @@ CAF_TEST(an error arrives without what CAF attached to it) {
                CAF_CHECK_EQUAL(why, caf::sec::runtime_error);
                CAF_CHECK(why.context().empty());
              });
+}
+
+CAF_TEST(an error of the library keeps its status and its text) {
+  auto refused = call(connect_client(), step_down{partition_id{7}});
+  CAF_REQUIRE(!refused);
+  CAF_CHECK(refused.error().code == status::unknown_partition);
+  CAF_CHECK_EQUAL(refused.error().message, "a reason of the library");
 }
 
 CAF_TEST(many requests may be in flight) {

@@ -115,15 +115,38 @@ private:
     lin::operation x;
     x.key = random_() % keys;
     x.invoked = now();
-    auto answer = ask<read_result>(node, receiver, read_barrier{home, policy});
-    if (!answer || answer->code != status::success)
-      return look_elsewhere(answer ? answer->leader.id : node_id{});
-    auto held = carry_out(all_.servers_.applied(node, home.value()), [](auto, const auto&) {});
+    auto last = random_() % 2 == 0 ? last_by_barrier(node, receiver, policy) : last_by_query(node, receiver, policy);
+    if (!last)
+      return;
+    auto applied = all_.servers_.applied(node, home.value());
+    std::erase_if(applied, [&](const auto& entry) { return entry.index > *last; });
+    auto held = carry_out(applied, [](auto, const auto&) {});
     if (all_.lives_[node] != life)
       return; // the state belongs to another life of the node
     x.value = last_seen_[x.key] = held[x.key];
     x.answered = now();
     all_.keep(record{x, 0});
+  }
+
+  /// Returns the last entry of the node that a read may see. Unset: the read has failed.
+  std::optional<std::uint64_t> last_by_barrier(std::size_t node, const raft_actor& receiver, read_policy policy) {
+    auto answer = ask<read_result>(node, receiver, read_barrier{home, policy});
+    if (answer && answer->code == status::success)
+      return UINT64_MAX;
+    look_elsewhere(answer ? answer->leader.id : node_id{});
+    return std::nullopt;
+  }
+
+  /// The same from the answer of the ledger: "last 17, …" or "no entries".
+  std::optional<std::uint64_t> last_by_query(std::size_t node, const raft_actor& receiver, read_policy policy) {
+    auto answer = ask<query_result>(
+      node, receiver, query{.partition = home, .payload = bytes{"digest"}, .policy = policy, .forward = false});
+    if (answer && answer->code == status::success) {
+      std::string text{answer->answer.view()};
+      return text.starts_with("last ") ? std::stoull(text.substr(text.find(' '))) : 0;
+    }
+    look_elsewhere(answer ? answer->leader.id : node_id{});
+    return std::nullopt;
   }
 
   void look_elsewhere(node_id leader) {
