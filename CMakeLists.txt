@@ -53,9 +53,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # GCC collects its garbage only above 512 MiB.
   target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
 endif()
-if(kommander_caf STREQUAL "v1") # `send`, `request` and `monitor` are the spellings that both generations have
-  target_compile_options(kommander_flags INTERFACE -Wno-deprecated-declarations)
-endif()
 if(KOMMANDER_SANITIZE)
   target_compile_options(kommander_flags INTERFACE -fsanitize=address,undefined -fno-sanitize=null
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)

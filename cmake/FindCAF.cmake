@@ -2,7 +2,10 @@
 # Defines the targets CAF::core, CAF::io and CAF::test, and CAF_VERSION. CAF_ROOT names the folder of an installation.
 #   find_package(CAF 0.17.6 REQUIRED COMPONENTS core io test)
 include(FindPackageHandleStandardArgs)
-find_package(CAF CONFIG QUIET)
+block(PROPAGATE CAF_FOUND CAF_VERSION)
+  unset(CAF_FIND_MODULE) # otherwise CMake passes the version on, and CAF's package accepts only its own
+  find_package(CAF CONFIG QUIET)
+endblock()
 if(CAF_FOUND)
   foreach(_caf_part IN LISTS CAF_FIND_COMPONENTS)
     if(TARGET CAF::${_caf_part})
