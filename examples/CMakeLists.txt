@@ -32,5 +32,5 @@ if(systemd_INCLUDE_DIR AND systemd_LIBRARY)
 endif()
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
                   ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp
+                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp
                   LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)

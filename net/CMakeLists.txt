@@ -11,7 +11,7 @@ kommander_folder(net USES security
          middleman/socket.cpp middleman/system_module.cpp middleman/transport.cpp
          discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
-         discovery/worker.cpp client/connect.cpp client/find_listening.cpp)
+         discovery/worker.cpp client/connect.cpp client/find_listening.cpp client/refused_connections.cpp)
 kommander_folder(http USES security
   ACTORS http/access.cpp http/changing.cpp http/cluster_view.cpp http/connection.cpp http/copying.cpp http/event_streams.cpp
          http/node_access.cpp http/open_port.cpp http/page.cpp http/problem.cpp http/reading.cpp http/request_head.cpp

@@ -64,6 +64,9 @@ struct node_counters {
   event_counter leader_changes;           ///< New leaders that this node has learned.
   event_counter snapshots_sent;
   event_counter snapshots_installed;
+  event_counter missed_pings;  ///< Pings of the failure detector without any answer.
+  event_counter leader_moves;  ///< Leaders that the balancer on this node has moved.
+  event_counter replica_moves; ///< Changes of the replicas of a partition that this node has seen begin.
 
   void count_proposal(status code, std::uint64_t entries) noexcept {
     proposals[static_cast<std::size_t>(outcome(code))].add(entries);

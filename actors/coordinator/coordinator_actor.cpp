@@ -315,11 +315,40 @@ private:
     if (const auto& known = core_.map(); known && map->version <= known->version)
       return;
     log_changes(*map);
+    if (const auto& known = core_.map()) {
+      log_new_disks(*known, *map);
+      count_moves(*known, *map);
+    }
     tick_all();
     for (auto* each : duties_)
       each->map(map);
     answer_waiting();
     drive();
+  }
+
+  /// A node with a new disk is a second member, until it has replaced the first one.
+  void log_new_disks(const partition_map& known, const partition_map& map) const {
+    for (const auto& old : known.roster.members)
+      for (const auto& member : map.roster.members) {
+        if (!is_same_node(member.id, old.id) || member.joined <= old.joined || member.id == old.id)
+          continue;
+        auto is_hosted = [&](const partition_info& partition) {
+          return partition.state != partition_state::removed && partition.placement.hosts(old.id);
+        };
+        if (known.roster.find(member.id) == nullptr)
+          log_->info("{} returned with an empty disk: replacing its {} replicas", name_of(old.id),
+                     1 + std::ranges::count_if(known.partitions, is_hosted));
+        if (map.roster.find(old.id) == nullptr)
+          log_->info("the new disk of {} has replaced the old one", name_of(old.id));
+      }
+  }
+
+  void count_moves(const partition_map& known, const partition_map& map) const {
+    for (const auto& partition : map.partitions)
+      if (const auto* before = known.find(partition.id); before != nullptr
+                                                         && partition.state != partition_state::removed
+                                                         && before->placement.replicas != partition.placement.replicas)
+        parts_.counters->replica_moves.add();
   }
 
   void log_preference(const std::string& what, const leader_preference& before, const leader_preference& now) const {
@@ -373,7 +402,9 @@ private:
       tick_all();
       if (reply.code != status::success)
         log_->debug("{}: {}", topic, reply.reason);
+      auto moved = balancer_.counters().moved;
       owner.answered(number, reply);
+      parts_.counters->leader_moves.add(balancer_.counters().moved - moved);
       drive();
     };
     auto failed = [answered](const caf::error&) { answered(reply_of<Request>{}); };

@@ -40,6 +40,7 @@ struct coordinator_parts {
   balancer_options balancer;
   placement_options placement;
   node_caller_actor caller;
+  std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
 };
 
 /// The actor ends with an exit message, and answers all callers before.

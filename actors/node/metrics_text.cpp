@@ -22,10 +22,24 @@ constexpr metric_info metrics[] = {
   {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
   {"kommander_wal_partition_writes_total", "counter",
    "Writes of partitions in them. Divided by the group writes: the size of a group."},
+  {"kommander_wal_entries_total", "counter",
+   "Entries in them. Divided by the writes of partitions: the size of a batch."},
   {"kommander_wal_failed_writes_total", "counter", "Failed group writes. More than 0: look at the log of the node."},
   {"kommander_elections_total", "counter",
    "Campaigns of this node, because it heard no leader. Often: the network or the processors are overloaded."},
   {"kommander_leader_changes_total", "counter", "New leaders that this node has learned, over all partitions."},
+  {"kommander_missed_pings_total", "counter",
+   "Pings of the failure detector without an answer. Rising: a member is down or overloaded, or the network loses "
+   "packets."},
+  {"kommander_leader_moves_total", "counter",
+   "Leaders that the balancer has moved while this node led partition 0. Always rising: look for a node that "
+   "restarts."},
+  {"kommander_replica_moves_total", "counter",
+   "Changes of the replicas of a partition that this node has seen begin. Always rising: look for members that leave "
+   "and return."},
+  {"kommander_refused_connections_total", "counter",
+   "Refused connections of nodes and clients, by `reason`: authentication, full, malformed, throttled or timeout. "
+   "Rising: check certificates, secrets and the number of clients."},
   {"kommander_snapshots_sent_total", "counter", "Snapshots that this node began to send."},
   {"kommander_snapshots_installed_total", "counter", "Snapshots that this node has installed."},
   {"kommander_partitions", "gauge",
@@ -163,9 +177,16 @@ std::string metrics_text(const metric_sources& from) {
   out.histogram("kommander_wal_write_seconds", from.writers.times);
   out.one("kommander_wal_group_writes_total", from.writers.group_writes.load());
   out.one("kommander_wal_partition_writes_total", from.writers.writes.load());
+  out.one("kommander_wal_entries_total", from.writers.entries.load());
   out.one("kommander_wal_failed_writes_total", from.writers.failed_groups.load());
   out.one("kommander_elections_total", counters.elections.value());
   out.one("kommander_leader_changes_total", counters.leader_changes.value());
+  out.one("kommander_missed_pings_total", counters.missed_pings.value());
+  out.one("kommander_leader_moves_total", counters.leader_moves.value());
+  out.one("kommander_replica_moves_total", counters.replica_moves.value());
+  out.begin("kommander_refused_connections_total");
+  for (const auto& [reason, number] : from.refusals)
+    out.add(number, label("reason", reason));
   out.one("kommander_snapshots_sent_total", counters.snapshots_sent.value());
   out.one("kommander_snapshots_installed_total", counters.snapshots_installed.value());
   write_partitions(out, from);

@@ -8,6 +8,7 @@
 
 #include "actors/common/node_counters.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
+#include "kommander/detail/refused_connections.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/transport.hpp"
 
@@ -32,6 +33,7 @@ struct metric_sources {
   std::uint64_t dead = 0;       ///< Number of members that count as dead.
   std::vector<link_status> links;
   std::vector<std::string> peers{}; ///< Names of the peers of `links`.
+  refusal_counts refusals{};
 };
 
 std::string metrics_text(const metric_sources& from);

@@ -298,6 +298,7 @@ void node_impl::start_coordinator() {
   parts.placement.interval = config.replica_balancer_interval;
   parts.placement.moves_max = config.replica_moves_max;
   parts.caller = caller_;
+  parts.counters = counters_;
   coordinator_ = spawn_coordinator(system(), std::move(parts));
 }
 
@@ -321,6 +322,7 @@ void node_impl::start_swim() {
   parts.link = [links = parts_.links](node_id id) { return links->find(id); };
   parts.name_of = [links = parts_.links](node_id id) { return links->short_name(id); };
   parts.observer = caf::weak_actor_ptr{ctrl()};
+  parts.counters = counters_;
   swim_ = spawn_swim(system(), std::move(parts));
   parts_.routes->set_gossip_receiver(swim_);
 }

@@ -71,6 +71,8 @@ private:
   }
 
   void carry_out() {
+    auto& missed = parts_.counters->missed_pings;
+    missed.add(core_.counters().failed_probes - missed.value());
     auto out = core_.take_output();
     for (auto& packet : out.packets)
       if (auto link = parts_.link(packet.to))

@@ -3,9 +3,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "actors/common/node_counters.hpp"
 #include "actors/swim/heard_gossip.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "actors/swim/swim_core.hpp"
@@ -47,6 +49,7 @@ struct swim_parts {
   caf::weak_actor_ptr observer; ///< A `swim_observer`.
   /// Returns the name of a node for the log. Any thread of the scheduler may call it, one at a time.
   std::function<std::string(node_id)> name_of = [](node_id id) { return "node " + to_string(without_disk(id)); };
+  std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
 };
 
 /// The actor ends with an exit message.

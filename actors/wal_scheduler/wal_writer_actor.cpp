@@ -190,8 +190,11 @@ private:
       auto& counters = *options_.counters;
       counters.times.note(std::chrono::steady_clock::now() - begun);
       (written.ok() ? counters.group_writes : counters.failed_groups).fetch_add(1, std::memory_order_relaxed);
-      if (written.ok())
+      if (written.ok()) {
         counters.writes.fetch_add(group.size(), std::memory_order_relaxed);
+        for (const auto& each : group)
+          counters.entries.fetch_add(each.entries.size(), std::memory_order_relaxed);
+      }
     }
     return written;
   }

@@ -98,6 +98,7 @@ using wal_writer =
 struct wal_writer_counters {
   std::atomic<std::uint64_t> group_writes{0};  ///< Successful writes to the log, each with one sync.
   std::atomic<std::uint64_t> writes{0};        ///< Writes of partitions in them.
+  std::atomic<std::uint64_t> entries{0};       ///< Entries in them.
   std::atomic<std::uint64_t> failed_groups{0}; ///< Failed writes to the log.
   time_histogram times;                        ///< Durations of the writes.
 };

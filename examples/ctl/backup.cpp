@@ -201,7 +201,8 @@ void restore(const options& line) {
   print_report(line, *report,
                "The log in " + path + " begins a new cluster with the backup of " + time_text(report->milliseconds)
                  + ".");
-  std::cerr << "\nStart " << first.name << " with this log and without a list of other members.\n"
+  std::cerr << "\nStart " << first.name << " with this log and --initial-cluster " << first.name << '@'
+            << to_string(first.address) << ".\n"
             << "Then start the other nodes with empty logs and --join " << first.name << '@' << to_string(first.address)
             << ".\n";
 }

@@ -35,6 +35,10 @@ void commit_entry(const options& line);
 void roll_back_entry(const options& line);
 void ask_machine(const options& line);
 
+// Streams of the HTTP port: streams.cpp
+void show_events(const options& line);
+void show_log(const options& line);
+
 // A stopped node: recover.cpp
 void inspect(const options& line);
 void recover(const options& line);

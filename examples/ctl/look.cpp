@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t troubled_max = 8;
 
 value shown(health x) {
-  static constexpr tone tones[] = {tone::good, tone::plain, tone::warning, tone::warning, tone::bad};
+  static constexpr tone tones[] = {tone::good, tone::plain, tone::warning, tone::warning, tone::bad, tone::bad};
   return {to_string(x), tones[static_cast<std::size_t>(x)]};
 }
 

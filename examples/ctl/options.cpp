@@ -118,6 +118,7 @@ public:
     declare_nodes();
     declare_map();
     declare_log();
+    declare_streams();
     declare_backup();
     declare_recovery();
     add(for_shell, "completion", "Print the completion for bash", nullptr);
@@ -263,12 +264,26 @@ private:
       ->option_text("POLICY");
   }
 
+  void add_token(CLI::App& command) {
+    command.add_option("--http-token-file", out_.http_token_file, "File with the token of the HTTP ports")
+      ->envname("KOMMANDER_HTTP_TOKEN_FILE")
+      ->option_text("FILE");
+  }
+
+  void declare_streams() {
+    auto& events = add(seeing, "events", "Show the events of a node as they occur", show_events);
+    events.add_option("NODE", out_.node, "Name or number of a member");
+    auto& entries = add(logging, "log", "Show the committed entries of a partition", show_log);
+    add_partition(entries);
+    entries.add_option("--from", out_.first_index, "First entry (default: 1)")->option_text("INDEX");
+    entries.add_flag("-f,--follow", out_.follows, "Wait for new entries");
+    for (auto* command : {&events, &entries}) {
+      command->add_option("--count", out_.lines, "End after this number of lines")->option_text("NUMBER");
+      add_token(*command);
+    }
+  }
+
   void declare_backup() {
-    auto add_token = [this](CLI::App& command) {
-      command.add_option("--http-token-file", out_.http_token_file, "File with the token of the HTTP ports")
-        ->envname("KOMMANDER_HTTP_TOKEN_FILE")
-        ->option_text("FILE");
-    };
     auto& backup = add(saving, "backup", "Write the state of all partitions to a new folder", back_up);
     backup.add_option("DIR", out_.folder, "Folder for the backup")->required();
     add_token(backup);

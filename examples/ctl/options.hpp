@@ -40,6 +40,10 @@ struct options {
   double interval = 2;     ///< Seconds between two pages of `top`.
   std::uint64_t pages = 0; ///< Pages of `top`. 0: without end on a terminal, otherwise one.
 
+  std::uint64_t lines = 0;       ///< Maximum lines of `events` and `log`. 0: unlimited.
+  std::uint64_t first_index = 1; ///< First entry of `log`.
+  bool follows = false;          ///< True if `log` waits for new entries.
+
   std::string target_path;                ///< Folder of a copy.
   std::string target_adapter = "segment"; ///< As `wal_adapter`.
   std::string wal_adapter = "auto";       ///< A name for `wal_by_name`.

@@ -108,7 +108,8 @@ membership session::members() {
     throw ending{exit_status::refused,
                  "the node at " + to_string(seen.self.address)
                    + " belongs to no cluster yet. A new cluster begins when all its first members "
-                     "run: start the missing ones, which the log of the node names"};
+                     "run: start the missing ones, which the log of the node names. If the node joins a cluster or has "
+                     "an empty disk, ask another node"};
   learn(seen);
   return seen;
 }
@@ -123,6 +124,9 @@ void session::learn(const membership& seen) {
 
 member_info session::find_member(const std::string& text) {
   auto roster = members().roster;
+  if (std::ranges::count(roster.members, text, &member_info::name) > 1)
+    throw ending{exit_status::refused,
+                 "several members are called \"" + text + "\". Use the id from: kommanderctl members --json"};
   std::uint64_t number = 0;
   auto end = text.data() + text.size();
   auto is_number = std::from_chars(text.data(), end, number).ptr == end;

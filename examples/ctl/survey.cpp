@@ -93,6 +93,7 @@ std::string_view to_string(health x) noexcept {
     case health::silent: return "no answer";
     case health::suspect: return "suspect";
     case health::dead: return "dead";
+    case health::empty: return "empty disk";
   }
   return "invalid";
 }
@@ -138,6 +139,10 @@ survey look_at(session& cluster) {
       node.problem = status.error().message;
       continue;
     }
+    if (!own.roster.version && (dead.contains(node.member.id) || suspects.contains(node.member.id))) {
+      node.state = health::empty; // the other members miss its former disk
+      continue;
+    }
     node.state = health::up;
     node.status = *std::move(status);
     seen.cluster_id = node.status.cluster_id;
@@ -145,7 +150,7 @@ survey look_at(session& cluster) {
     dead.insert(own.dead.begin(), own.dead.end());
   }
   for (auto& node : seen.nodes)
-    if (node.state != health::up)
+    if (node.state == health::dead)
       node.state = judge(node.member, suspects, dead);
   std::ranges::sort(seen.nodes, comes_before, [](const node_view& x) { return x.member.name; });
   seen.map = cluster.read(get_partition_map{});

@@ -15,6 +15,7 @@ enum class health : std::uint8_t {
   silent,  ///< It does not answer here, but the other members reach it, or have not noticed yet.
   suspect, ///< It does not answer the other members either.
   dead,    ///< The other members have declared it dead.
+  empty,   ///< It answers, but has lost its disk, and the cluster has not accepted the new one yet.
 };
 
 std::string_view to_string(health x) noexcept;

@@ -37,7 +37,7 @@ std::string remedy_for_lost(partition_id id) {
             : "If the disks are lost for good, see: kommanderctl recover --help";
 }
 
-/// Adds the partitions without a majority, grouped by the missing voters. Returns all missing voters.
+/// Adds the partitions without a majority, grouped by the missing voters. Returns those that are down.
 std::set<node_id> add_lost_majorities(const survey& seen, std::vector<warning>& out) {
   std::map<std::vector<node_id>, ids> lost;
   for (const auto& partition : seen.partitions) {
@@ -51,16 +51,22 @@ std::set<node_id> add_lost_majorities(const survey& seen, std::vector<warning>& 
   }
   std::set<node_id> all;
   for (const auto& [missing, partitions] : lost) {
-    all.insert(missing.begin(), missing.end());
-    auto names = seen.names_of(missing);
-    auto one = partitions.size() == 1;
-    out.push_back(
-      {true,
-       capital(partitions_text(partitions)) + (one ? " has" : " have") + " no majority and "
-         + (one ? "accepts" : "accept") + " no writes: " + listed(names) + (is_one(names) ? " does" : " do")
-         + " not answer.",
-       "Start " + std::string{is_one(names) ? "it" : "them"} + " again. " + remedy_for_lost(partitions.front()),
-       partitions});
+    std::vector<node_id> down;
+    std::ranges::copy_if(missing, std::back_inserter(down), [&](node_id voter) {
+      const auto* node = seen.find(voter);
+      return node == nullptr || node->state != health::empty;
+    });
+    all.insert(down.begin(), down.end());
+    auto names = seen.names_of(down);
+    auto text = capital(partitions_text(partitions))
+                + (partitions.size() == 1 ? " has no majority and accepts" : " have no majority and accept")
+                + " no writes: ";
+    auto remedy = remedy_for_lost(partitions.front());
+    if (down.empty())
+      out.push_back({true, text + "too many disks are empty.", remedy, partitions});
+    else
+      out.push_back({true, text + listed(names) + (is_one(names) ? " does" : " do") + " not answer.",
+                     (is_one(names) ? "Start it again. " : "Start them again. ") + remedy, partitions});
   }
   return all;
 }
@@ -82,21 +88,21 @@ std::vector<node_id> unable_voters(const survey& seen, const partition_view& par
 
 void add_missing_leaders(const survey& seen, std::vector<warning>& out) {
   ids leaderless;
+  std::map<std::vector<node_id>, ids> blocked;
   for (const auto& partition : seen.partitions) {
     if (!partition.has_majority || partition.leader)
       continue;
     auto unable = unable_voters(seen, partition);
-    if (2 * (partition.voters.size() - unable.size()) > partition.voters.size()) {
-      leaderless.push_back(partition.id);
-      continue;
-    }
-    auto names = seen.names_of(unable);
-    out.push_back({true,
-                   capital(partitions_text({partition.id})) + " has no leader: the replicas on " + listed(names)
-                     + " are down, have stopped, or lack entries.",
-                   "Correct what the logs of these nodes name, and start them again. " + remedy_for_lost(partition.id),
-                   {partition.id}});
+    auto can_elect = 2 * (partition.voters.size() - unable.size()) > partition.voters.size();
+    (can_elect ? leaderless : blocked[unable]).push_back(partition.id);
   }
+  for (const auto& [unable, partitions] : blocked)
+    out.push_back(
+      {true,
+       capital(partitions_text(partitions)) + (partitions.size() == 1 ? " has" : " have")
+         + " no leader: the replicas on " + listed(seen.names_of(unable)) + " are down, have stopped, or lack entries.",
+       "Correct what the logs of these nodes name, and start them again. " + remedy_for_lost(partitions.front()),
+       partitions});
   if (!leaderless.empty())
     out.push_back({true,
                    capital(partitions_text(leaderless)) + (leaderless.size() == 1 ? " has" : " have")
@@ -153,6 +159,12 @@ void add_members(const survey& seen, const std::set<node_id>& named, std::vector
         out.push_back({false,
                        name + " does not answer: " + node.problem + ".",
                        "If it runs, check its client port and the network. Otherwise start it.",
+                       {}});
+        break;
+      case health::empty:
+        out.push_back({false,
+                       name + " runs with an empty disk, and does not vote yet.",
+                       "Keep it running. It returns by itself when a majority of the voters runs with their disks.",
                        {}});
         break;
       case health::suspect:

@@ -87,10 +87,30 @@ web_answer web_node::get(const std::string& path) {
 }
 
 web_answer web_node::download(const std::string& path, const std::string& file) {
+  std::ofstream out{file, std::ios::binary | std::ios::trunc};
+  auto answer = stream(path, [&](std::string_view piece) { return (out << piece).good(); });
+  out.close();
+  if (!out)
+    throw ending{exit_status::refused, "cannot write " + file};
+  return answer;
+}
+
+web_answer web_node::read_lines(const std::string& path, const std::function<bool(const std::string&)>& each) {
+  std::string text;
+  return stream(path, [&](std::string_view piece) {
+    for (auto c : piece)
+      if (c != '\n')
+        text += c;
+      else if (!text.empty() && !each(std::exchange(text, {})))
+        return false;
+    return true;
+  });
+}
+
+web_answer web_node::stream(const std::string& path, const std::function<bool(std::string_view)>& take) {
   httplib::Headers headers;
   if (!token_.empty())
     headers.emplace("Authorization", "Bearer " + token_);
-  std::ofstream out{file, std::ios::binary | std::ios::trunc};
   web_answer answer;
   std::string refusal;
   auto begun = [&](const httplib::Response& head) {
@@ -101,15 +121,11 @@ web_answer web_node::download(const std::string& path, const std::string& file) 
   };
   auto received = [&](const char* data, std::size_t size) {
     if (answer.ok())
-      out.write(data, static_cast<std::streamsize>(size));
-    else
-      refusal.append(data, size);
-    return out.good();
+      return take({data, size});
+    refusal.append(data, size);
+    return true;
   };
   auto found = client_->Get(path, headers, begun, received);
-  out.close();
-  if (!out)
-    throw ending{exit_status::refused, "cannot write " + file};
   if (!found)
     return {0, "the answer is incomplete: " + to_string(found.error()), {}, 0, 0};
   if (!answer.ok())

@@ -3,6 +3,7 @@
 
 #include "options.hpp"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,7 +41,13 @@ public:
   /// Writes the content to a file, which is complete only after success.
   web_answer download(const std::string& path, const std::string& file);
 
+  /// Calls `each` for all lines that are not empty, until it returns false.
+  web_answer read_lines(const std::string& path, const std::function<bool(const std::string&)>& each);
+
 private:
+  /// Passes the content of a successful answer to `take`, until this returns false.
+  web_answer stream(const std::string& path, const std::function<bool(std::string_view)>& take);
+
   std::unique_ptr<httplib::Client> client_;
   std::string token_;
 };

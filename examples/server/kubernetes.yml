@@ -56,6 +56,7 @@ spec:
           command: ["/bin/sh", "-c", 'exec kommander-server --raft-nodeid=$((${HOSTNAME##*-} + 1)) "$@"', "sh"]
           args:
             - --initial-cluster=1@kommander-0.kommander:4000,2@kommander-1.kommander:4000,3@kommander-2.kommander:4000
+            - --raft-nodename=$(HOSTNAME)
             - --raft-host=0.0.0.0
             - --client-port=7101
             - --http-port=8080

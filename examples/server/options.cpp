@@ -64,6 +64,8 @@ std::vector<kommander::named_node> read_members(const std::string& option, std::
 
 /// Sets the members. Without --join, this node is one of them and has its address there.
 void apply_members(const CLI::App& app, const command_line& line, options& out) {
+  if (out.raft.node_id != 0 && out.raft.node_name.empty()) // several hosts may have the same name
+    out.raft.node_name = "node-" + std::to_string(out.raft.node_id);
   auto has_port = app.count("--raft-port") > 0;
   out.join = !line.join.empty();
   if (out.join && !line.initial_cluster.empty())

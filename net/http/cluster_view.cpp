@@ -11,6 +11,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// Maximum number of partitions of a small cluster. Its members report all their replicas, and more often.
+constexpr std::size_t small_cluster_max = 256;
+
+/// Maximum number of events per partition.
+constexpr std::size_t partition_events_max = 8;
+
+constexpr auto interval_small = 500ms;
 constexpr auto interval_watched = 2s;
 constexpr auto interval_unwatched = 30s;
 constexpr auto interval_troubled = 300ms;
@@ -147,6 +154,22 @@ json members_of(const cluster_facts& facts, const partition_table& partitions) {
   return result;
 }
 
+/// Returns the state of a partition in words. Each change of this text is an event.
+std::string event_text(const member_names& names, const partition_info* info, const partition_facts& partition) {
+  std::string text = "There is no leader.";
+  if (partition.led != nullptr)
+    text = names(partition.leader).get<std::string>() + " leads in term " + to_string(partition.led->term) + ".";
+  else if (partition.leader)
+    text = "The leader " + names(partition.leader).get<std::string>() + " does not answer.";
+  for (const auto& [node, status] : partition.failures)
+    text += " The replica on " + names(node).get<std::string>() + " has stopped.";
+  if (info != nullptr && info->state != partition_state::active)
+    text += " The partition is " + std::string{to_string(info->state)} + ".";
+  if (info != nullptr && info->placement.phase != placement_phase::settled)
+    text += " Replicas move.";
+  return text;
+}
+
 // -- warnings ---------------------------------------------------------------------------------------------------------
 
 json warning(std::string text, std::string remedy, std::optional<partition_id> partition = {}) {
@@ -162,15 +185,25 @@ std::string list_of(const std::vector<partition_id>& ids) {
   return ids.size() > listed_max ? result + " and " + std::to_string(ids.size() - listed_max) + " others" : result;
 }
 
-void warn_of_members(const json& members, json& out) {
+/// True if a process runs at the address of a dead member. The member is its former disk then.
+bool has_other_disk(const cluster_facts& facts, node_id member) {
+  return std::ranges::count(facts.members.dead, member) > 0 && std::ranges::count(facts.here.disconnected, member) == 0;
+}
+
+/// `is_stopped`: true if a partition has no leader. An empty folder would be a wrong remedy then.
+void warn_of_members(const cluster_facts& facts, const json& members, bool is_stopped, json& out) {
   for (const auto& member : members) {
     auto name = member["name"].get<std::string>();
     if (member["maintenance"])
       continue; // it may be down
-    if (member["health"] == "dead")
+    if (has_other_disk(facts, node_id{member["id"].get<std::uint64_t>()}))
       out.push_back(
-        warning("Member " + name + " is dead.", "Start it again at " + member["address"].get<std::string>()
-                                                  + ". If it is lost for good, remove it from the cluster."));
+        warning("Member " + name + " is connected but does not vote, probably because its disk is empty.",
+                "Keep it running. It returns by itself when a majority of the voters runs with their disks."));
+    else if (member["health"] == "dead")
+      out.push_back(warning("Member " + name + " is dead.",
+                            "Start it again at " + member["address"].get<std::string>()
+                              + (is_stopped ? "." : ". If its disk is lost, start it with an empty folder.")));
     else if (member["health"] != "alive")
       out.push_back(warning("Member " + name + " does not answer.",
                             "Look at its process and at the network. It counts as dead if this continues."));
@@ -197,16 +230,21 @@ void warn_of_leaders(const cluster_facts& facts, const partition_table& partitio
       ids.push_back(id);
   if (ids.empty())
     return;
+  std::set<node_id> stopped;
+  for (auto id : ids)
+    for (const auto& [node, status] : partitions.at(id).failures)
+      stopped.insert(node);
   std::string silent;
   for (const auto& member : facts.members.roster.members)
-    if (is_missing(facts, member.id))
+    if ((is_missing(facts, member.id) && !has_other_disk(facts, member.id)) || stopped.contains(member.id))
       silent += (silent.empty() ? "" : ", ") + (member.name.empty() ? to_string(member.id) : member.name);
-  out.push_back(warning(list_of(ids) + " accept no writes, because there is no leader.",
-                        silent.empty() ? "An election takes a few seconds. If this continues, look at the logs of the "
-                                         "nodes."
-                                       : "A majority of the replicas must run. Start these members again: " + silent
-                                           + ". If a majority is lost for good, see kommanderctl recover --help.",
-                        ids.front()));
+  out.push_back(
+    warning(list_of(ids) + (ids.size() == 1 ? " accepts" : " accept") + " no writes, because there is no leader.",
+            silent.empty() ? "An election takes a few seconds. If this continues, look at the logs of the "
+                             "nodes. If a majority of the disks is lost, see kommanderctl recover --help."
+                           : "A majority of the replicas must run. Start these members again: " + silent
+                               + ". If a majority is lost for good, see kommanderctl recover --help.",
+            ids.front()));
 }
 
 void warn_of_replica(const std::string& name, const partition_status& replica, json& out) {
@@ -215,6 +253,9 @@ void warn_of_replica(const std::string& name, const partition_status& replica, j
     out.push_back(warning(where + " has stopped: " + replica.failure,
                           "Correct the cause and start " + name + " again. Other replicas continue.",
                           replica.partition));
+  if (replica.quarantined)
+    out.push_back(warning(where + " may lack acknowledged entries, so it does not vote.",
+                          "Keep the other nodes running: it votes again when it has all entries.", replica.partition));
   if (replica.load.disk_stalled)
     out.push_back(warning(where + " waits for a slow disk.", "Look at the disk of " + name + ".", replica.partition));
   if (replica.load.machine_stalled)
@@ -231,7 +272,7 @@ json warnings_of(const cluster_facts& facts, const partition_table& partitions, 
   constexpr std::size_t warnings_max = 50;
   auto result = json::array();
   warn_of_leaders(facts, partitions, result);
-  warn_of_members(members, result);
+  warn_of_members(facts, members, !result.empty(), result);
   warn_of_links(facts, result);
   member_names names{facts.members.roster};
   for (const auto& [node, status] : facts.statuses)
@@ -279,7 +320,7 @@ void cluster_watch::run() noexcept {
     auto is_due = [this] {
       std::chrono::milliseconds interval = interval_unwatched;
       if (clock::now() - watched_at_ < watched_for)
-        interval = trouble_.empty() ? interval_watched : interval_troubled;
+        interval = trouble_.empty() ? interval_ : interval_troubled;
       return stops_ || clock::now() - looked_at_ >= interval;
     };
     while (!is_due())
@@ -311,19 +352,50 @@ cluster_facts cluster_watch::ask_members() const {
     throw problem{503, status::restore_in_progress, "this node does not know the members of its cluster yet"};
   sort_by_name(facts.members.roster);
   facts.map = node_.ask(get_partition_map{}, 5s);
+  auto disconnected = node_.ask(get_status{{system_partition}}, 5s).disconnected; // they would delay the result
   std::vector<node_id> members;
   for (const auto& member : facts.members.roster.members)
-    if (std::ranges::find(facts.members.dead, member.id) == facts.members.dead.end())
+    if (std::ranges::find(facts.members.dead, member.id) == facts.members.dead.end()
+        && std::ranges::count(disconnected, member.id) == 0)
       members.push_back(member.id);
-  facts.statuses = node_.ask_all(members, {{}, {}, true}, member_time);
+  facts.statuses = node_.ask_all(members, {{}, {}, facts.map.partitions.size() > small_cluster_max}, member_time);
   if (facts.statuses.size() < facts.members.roster.members.size())
     facts.here = node_.ask(get_status{}, 5s);
   return facts;
 }
 
+json cluster_watch::events_of(partition_id id) {
+  auto result = json::array();
+  std::lock_guard guard{mutex_};
+  if (auto found = events_.find(id); found != events_.end())
+    for (const auto& event : found->second)
+      result.push_back({{"time_ms", event.milliseconds}, {"text", event.text}});
+  return result;
+}
+
+void cluster_watch::note_events(const cluster_facts& facts, std::uint64_t milliseconds) {
+  auto partitions = gather(facts);
+  member_names names{facts.members.roster};
+  std::lock_guard guard{mutex_};
+  std::erase_if(events_, [&](const auto& each) { return !partitions.contains(each.first); });
+  for (const auto& [id, partition] : partitions) {
+    auto text = event_text(names, facts.map.find(id), partition);
+    auto& events = events_[id];
+    if (events.empty() || events.front().text != text)
+      events.insert(events.begin(), {milliseconds, std::move(text)});
+    events.resize(std::min(events.size(), partition_events_max));
+  }
+}
+
 void cluster_watch::look() {
-  auto [sample, content] = describe_cluster(ask_members());
-  history_.push_back(sample);
+  auto facts = ask_members();
+  auto [sample, content] = describe_cluster(facts);
+  note_events(facts, sample.milliseconds);
+  interval_ = facts.map.partitions.size() > small_cluster_max ? interval_watched : interval_small;
+  content["interval_ms"] = interval_.count();
+  constexpr std::uint64_t sample_step = std::chrono::milliseconds{interval_watched}.count();
+  if (history_.empty() || sample.milliseconds - history_.back().milliseconds >= sample_step)
+    history_.push_back(sample);
   constexpr std::uint64_t kept = std::chrono::milliseconds{history_time}.count();
   while (history_.front().milliseconds + kept < sample.milliseconds)
     history_.pop_front();

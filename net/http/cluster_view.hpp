@@ -28,12 +28,18 @@ struct cluster_sample {
 struct cluster_facts {
   membership members;
   partition_map map;
-  std::map<node_id, node_status> statuses; ///< Partitions that each member leads, or that have failed there.
+  std::map<node_id, node_status> statuses; ///< In a large cluster: only leaders and failed replicas.
   node_status here;                        ///< All partitions of this node, if a member has not answered.
 };
 
 /// Returns the newest sample of `facts`, and its description for the page without the history.
 std::pair<cluster_sample, json> describe_cluster(const cluster_facts& facts);
+
+/// Change of the leader or the health of a partition.
+struct partition_event {
+  std::uint64_t milliseconds = 0; ///< Time at which this node has noticed it, since 1970.
+  std::string text;
+};
 
 /// Asks all members from a thread of its own: often while the page is open, rarely otherwise.
 class cluster_watch {
@@ -48,18 +54,24 @@ public:
   /// Returns the state as JSON, at most a few seconds old. Throws `problem` if there is none.
   std::shared_ptr<const std::string> latest();
 
+  /// Returns the last events of a partition, the newest first.
+  json events_of(partition_id id);
+
 private:
   using clock = std::chrono::steady_clock;
 
   void look();
+  void note_events(const cluster_facts& facts, std::uint64_t milliseconds);
   [[nodiscard]] cluster_facts ask_members() const;
 
   const node_access node_;
   const bool administration_;
-  std::deque<cluster_sample> history_; ///< The oldest first. Only for `run`.
-  std::mutex mutex_;                   ///< Protects the fields below.
+  std::deque<cluster_sample> history_;    ///< The oldest first. Only for `run`.
+  std::chrono::milliseconds interval_{0}; ///< Time between two looks while the page is open. Only for `run`.
+  std::mutex mutex_;                      ///< Protects the fields below.
   std::condition_variable changed_;
   std::shared_ptr<const std::string> latest_;
+  std::map<partition_id, std::vector<partition_event>> events_; ///< The newest first.
   std::string trouble_ = "the state of the cluster is not known yet";
   clock::time_point looked_at_{};
   clock::time_point watched_at_{};

@@ -114,6 +114,7 @@ http_answer show_partition(const http_services& services, const http_question& q
   }
   auto result = info != nullptr ? to_json(*info, names) : json{{"id", 0}, {"state", "active"}};
   result["members"] = std::move(replicas);
+  result["events"] = services.watch.events_of(id);
   return with_json(result);
 }
 

@@ -9,6 +9,7 @@
 
 #include "kommander/detail/http_port.hpp"
 #include "net/http/page.hpp"
+#include "net/http/process_request.hpp"
 #include "net/log.hpp"
 #include "net/middleman/socket.hpp"
 
@@ -172,8 +173,7 @@ bool http_server::serve(const std::shared_ptr<http_connection>& connection) {
     visit now{*connection, {}};
     present_visit = &now;
     auto closes = !head.keeps_alive || count_ > http_connections_max / 2; // others may wait for a thread
-    auto closed = false;
-    auto is_good = engine_->process_request(*connection, closes, closed, nullptr);
+    auto is_good = process_request(*engine_, *connection, closes);
     present_visit = nullptr;
     if (now.wants_events) {
       events_.add(connection);

@@ -10,6 +10,7 @@
 #include "tests/process/harness/test.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <sstream>
 
@@ -46,6 +47,13 @@ std::size_t width_of(const std::string& text) {
   for (std::string line; std::getline(in, line);)
     result = std::max<std::size_t>(result, std::ranges::count_if(line, [](char c) { return (c & 0xc0) != 0x80; }));
   return result;
+}
+
+/// Returns options for nodes with the HTTP ports `ports`.
+cluster_options with_http_ports(const std::vector<std::uint16_t>& ports) {
+  auto options = patient_options(1);
+  options.security = [ports](std::size_t node) { return std::vector{"--http-port=" + std::to_string(ports.at(node))}; };
+  return options;
 }
 
 /// Runs `test` on a cluster of which each member knows all client ports.
@@ -211,5 +219,42 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
     // A majority is missing, so the outcome stays unknown.
     output_of(servers, {"propose", "1", "Said", "hello", "--timeout", "1"}, outcome_unknown, all);
     CAF_CHECK(has(output_of(servers, {"status"}, unreachable, {0, 1}), "no node answers"));
+  });
+}
+
+CAF_TEST(events and entries are printed line by line) {
+  with_known_cluster(with_http_ports({next_port(), next_port(), next_port()}), [](cluster& servers, client&) {
+    CAF_CHECK(has(output_of(servers, {"events", "n2", "--count", "3"}), "leader_changed"));
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"events", "--count", "1", "--json"}), "$.event"),
+                    "partition_map_changed");
+    auto index = json_at(output_of(servers, {"propose", "1", "Said", "hello\x1bworld", "--json"}), "$.index");
+    CAF_CHECK(has(output_of(servers, {"log", "1", "--from", index, "--follow", "--count", "1"}), "hello.world\n"));
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"log", "1", "--from", index, "--count", "1", "--json"}), "$.type"),
+                    "Said");
+    CAF_CHECK(has(output_of(servers, {"log", "1"}), "noop"));
+    output_of(servers, {"log", "9"}, refused);
+  });
+}
+
+CAF_TEST(a member with an empty disk does not count for a majority until it has returned) {
+  with_known_cluster(patient_options(2), [](cluster& servers, client&) {
+    servers.kill(1);
+    servers.kill(2);
+    std::filesystem::remove_all(servers.wal_path(2));
+    servers.start(2);
+    std::string status;
+    CAF_CHECK(eventually([&] {
+      status = run_ctl(servers, all, {"status"}).output;
+      return has(status, "Partitions 0 to 2 have no majority") && has(status, "n3 runs with an empty disk");
+    }));
+    CAF_MESSAGE(status);
+    CAF_CHECK(!has(status, "--force") && !has(status, "empty folder")); // both would delete data
+    auto metrics = output_of(servers, {"metrics", "n1"});
+    for (std::string name : {"\nkommander_missed_pings_total ", "\nkommander_wal_entries_total "})
+      CAF_CHECK(has(metrics, name) && !has(metrics, name + "0"));
+    CAF_CHECK(has(metrics, "kommander_refused_connections_total{reason=\"authentication\"} 0"));
+    servers.start(1);
+    CAF_CHECK(eventually([&] { return has(servers.output_of(0), "the new disk of n3 has replaced the old one"); }));
+    CAF_CHECK(has(servers.output_of(0), "n3 returned with an empty disk: replacing its 3 replicas"));
   });
 }

@@ -30,6 +30,8 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
     {"top", "--interval", "0"},
     {"settings", "n1", "n2"},
     {"metrics", "n1", "n2"},
+    {"events", "n1", "n2"},
+    {"log"},
     {"drain"},
     {"maintenance", "n1"},
     {"maintenance", "maybe", "n1"},

@@ -85,6 +85,7 @@ CAF_TEST(a member finds its own address among the members) {
 
 CAF_TEST(a member can be named by its number) {
   auto x = accepted({"--initial-cluster", three, "--raft-nodeid", "7", "--wal-adapter", "memory"});
+  CAF_CHECK_EQUAL(x.raft.node_name, "node-7");
   CAF_CHECK_EQUAL(x.raft.host, "::1");
   CAF_CHECK_EQUAL(x.raft.port, 4003u);
   CAF_CHECK_EQUAL(x.wal_adapter, "memory");

@@ -49,6 +49,7 @@ CAF_TEST(a browser shows the leader of a partition) {
                          + directory.path() + "' --virtual-time-budget=8000 --dump-dom 'http://127.0.0.1:"
                          + std::to_string(node.port) + "/#partition=1' 2>/dev/null");
   CAF_CHECK(shown.find("<p id=\"leader\">Leader: <strong class=\"\">n1</strong></p>") != std::string::npos);
+  CAF_CHECK(shown.find("n1 leads in term") != std::string::npos);
   CAF_CHECK(shown.find("All 2 partitions have a leader") != std::string::npos);
 }
 

@@ -58,7 +58,9 @@ for start in $starts; do
 done
 on 1 "$(block look $handbook)"
 await '3 of 3 members up' 'kommanderctl status'
+await '^node-3 ' 'kommanderctl members'
 cluster 'kommanderctl propose 1 Said hello'
+await 'hello' 'kommanderctl log 1'
 
 step "a fourth node joins"
 boot 4

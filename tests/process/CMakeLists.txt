@@ -29,6 +29,7 @@ kommander_suite(process_split SOURCES split_test.cpp LINK process_harness komman
 kommander_suite(process_refusals SOURCES refusals_test.cpp LINK process_harness kommander)
 kommander_suite(process_recover SOURCES recover_test.cpp LINK process_harness kommander)
 kommander_suite(process_backup SOURCES backup_test.cpp LINK process_harness kommander)
+kommander_suite(process_page SOURCES page_test.cpp LINK process_harness kommander)
 kommander_suite(process_security SOURCES security_test.cpp "${PROJECT_SOURCE_DIR}/tests/net/certificates.cpp"
                 LINK process_harness kommander OpenSSL::SSL)
 kommander_suite(process_placement SOURCES placement_test.cpp LINK process_harness kommander)

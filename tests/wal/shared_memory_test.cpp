@@ -2,6 +2,9 @@
 #define CAF_SUITE wal_directory
 #include <caf/test/unit_test.hpp>
 
+#if __has_include(<rocksdb/advanced_cache.h>) // defines the cache from RocksDB 8 on
+#  include <rocksdb/advanced_cache.h>
+#endif
 #include <rocksdb/cache.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>

@@ -214,7 +214,8 @@ caf::result<node_metrics> node_impl::on_get_metrics() {
                           roster_.members.size(),
                           static_cast<std::uint64_t>(dead),
                           links,
-                          peers};
+                          peers,
+                          refused_connections(system())};
       promise.deliver(node_metrics{metrics_text(from)});
     });
   });

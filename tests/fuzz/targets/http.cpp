@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "net/http/access.hpp"
+#include "net/http/process_request.hpp"
 #include "net/http/request_head.hpp"
 #include "net/http/values.hpp"
 #include "tests/fuzz/targets/check.hpp"
@@ -127,8 +128,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   demand(head.body_bytes <= body_bytes_max, "a body has a limit");
   auto body = input.substr(head_bytes, std::min(head.body_bytes, input.size() - head_bytes));
   memory_stream stream{head.text + std::string{body}};
-  auto is_closed = false;
-  server.process_request(stream, true, is_closed, nullptr);
+  process_request(server, stream, true);
   demand(stream.answer().empty() || stream.answer().starts_with("HTTP/1.1 "), "an answer is one of HTTP");
   return 0;
 }

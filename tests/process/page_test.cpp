@@ -1,0 +1,98 @@
+/// The open page in a real browser, while a server fails.
+#define CAF_SUITE process_page
+
+#include "kommander/kommander.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/process/harness/test.hpp"
+
+#include <cstdio>
+#include <cstdlib>
+#include <fstream>
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+using namespace process_test;
+
+namespace {
+
+/// Headless Chromium with one page. Messages of its DevTools protocol are JSON, and end with a zero byte.
+class browser {
+public:
+  browser(const scratch_folder& scratch, const std::string& address) {
+    auto requests = scratch / "browser-requests";
+    ::mkfifo(requests.c_str(), 0600);
+    auto command = "timeout 100 chromium --headless --disable-gpu --disable-dev-shm-usage --no-first-run "
+                   "--disable-background-networking --remote-debugging-pipe --user-data-dir='"
+                   + scratch / "browser" + (::geteuid() == 0 ? "' --no-sandbox" : "'") + " 3<'" + requests
+                   + "' 4>&1 >/dev/null 2>&1";
+    answers_.reset(popen(command.c_str(), "r"));
+    requests_.open(requests);
+    auto target = field_of(ask("Target.createTarget", R"("url":")" + address + "\""), "targetId");
+    session_ = "," + field_of(ask("Target.attachToTarget", R"("flatten":true,)" + target), "sessionId");
+  }
+
+  /// True if an expression of JavaScript is true. It must have no double quotes.
+  bool holds(const std::string& expression) {
+    return ask("Runtime.evaluate", R"("expression":")" + expression + "\"").find(R"("value":true)")
+           != std::string::npos;
+  }
+
+private:
+  /// Returns `"name":"value"`.
+  static std::string field_of(const std::string& answer, const std::string& name) {
+    auto begin = answer.find('"' + name);
+    return answer.substr(begin, answer.find_first_of(",}", begin) - begin);
+  }
+
+  std::string ask(const std::string& method, const std::string& fields) {
+    requests_ << R"({"id":1,"method":")" << method << R"(","params":{)" << fields << '}' << session_ << '}' << '\0'
+              << std::flush;
+    std::string message;
+    for (auto c = fgetc(answers_.get()); c != EOF; c = fgetc(answers_.get()))
+      if (c != 0)
+        message += static_cast<char>(c);
+      else if (message.starts_with(R"({"id":)"))
+        return message;
+      else
+        message.clear(); // an event
+    throw test_failure{"the browser has ended"};
+  }
+
+  std::unique_ptr<FILE, int (*)(FILE*)> answers_{nullptr, pclose};
+  std::ofstream requests_; ///< The browser ends when this stream closes.
+  std::string session_;
+};
+
+} // namespace
+
+CAF_TEST(the page shows a killed leader within two seconds and keeps the focus) {
+  if (std::system("command -v chromium >/dev/null 2>&1") != 0) {
+    CAF_MESSAGE("SKIPPED: chromium is not installed");
+    CAF_CHECK(true);
+    return;
+  }
+  auto options = patient_options(1);
+  std::vector ports{next_port(), next_port(), next_port()};
+  options.security = [ports](std::size_t node) { return std::vector{"--http-port=" + std::to_string(ports.at(node))}; };
+  with_cluster(options, [&](cluster& servers, client& user) {
+    auto leader = user.leader_of(1, 0).node;
+    browser page{servers.scratch(), "http://127.0.0.1:" + std::to_string(ports[(leader + 1) % 3])};
+    auto shows = [&](const std::string& text) {
+      return eventually([&] { return page.holds("document.body.innerText.includes('" + text + "')"); });
+    };
+    CAF_REQUIRE(shows("All 2 partitions have a leader"));
+    page.holds("document.querySelector('#members button').focus()");
+    servers.kill(leader);
+    auto killed = std::chrono::steady_clock::now();
+    CAF_CHECK(shows("Member " + cluster::name_of(leader) + " "));
+    auto took = std::chrono::duration<double>{std::chrono::steady_clock::now() - killed}.count();
+    CAF_MESSAGE("the page has needed " << took << " s");
+    CAF_CHECK_LESS(took, 2.0);
+    CAF_CHECK(page.holds("document.activeElement === document.querySelector('#members button')"));
+    page.holds("openPartition(1)");
+    CAF_CHECK(shows(cluster::name_of(leader) + " leads in term"));
+  });
+}
