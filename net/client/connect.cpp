@@ -91,7 +91,8 @@ result<raft_actor> connect_to(caf::scoped_actor& self, const net::network_access
   self->request(access.broker, timeout, caf::connect_atom_v, caf::io::scribe_ptr{*connection}, target.where.port)
     .receive(
       [&](const caf::node_id&, const caf::strong_actor_ptr& actor, const std::set<std::string>& interface) {
-        if (actor && interface == system.message_types<raft_actor>())
+        // Another release may have more requests, or fewer. It answers an unknown one with an error.
+        if (actor && std::ranges::includes(interface, system.message_types<log_actor>()))
           answer = caf::actor_cast<raft_actor>(actor);
         else
           answer = cannot_connect(target.where, "there is no client port of a Kommander node of this version");

@@ -111,6 +111,31 @@ http_answer transfer(const http_services& services, const http_question& questio
   return done_answer();
 }
 
+/// Transfers the leaderships of a member once. Unlike in maintenance, it may lead again later.
+http_answer drain(const http_services& services, const http_question& question) {
+  auto roster = services.node.ask(get_membership{}).roster;
+  auto end = std::chrono::steady_clock::now() + question.body.time(60s);
+  auto led = services.node.ask(get_status{{}, member_names{roster}.find(question.path.at(0)), true}).partitions;
+  std::erase_if(led, [](const partition_status& partition) { return partition.role != raft_role::leader; });
+  std::map<node_id, std::size_t> attempts; // spreads the leaders
+  for (auto& partition : led) {
+    std::ranges::sort(partition.peers, {}, [&](const peer_status& peer) {
+      return std::pair{!peer.recently_active, attempts[peer.peer]};
+    });
+    result<operation_result> moved =
+      failure{status::insufficient_voters, "partition " + to_string(partition.partition) + " has no other voter"};
+    for (auto peer = partition.peers.begin(); !moved && peer != partition.peers.end(); ++peer) {
+      if (std::chrono::steady_clock::now() > end)
+        throw problem_of({status::proposal_timeout, "the member still leads partitions; repeat the request"});
+      moved = call(services.node.handle(), transfer_leadership{partition.partition, peer->peer}, answer_time);
+      attempts[peer->peer] += moved ? 1 : led.size();
+    }
+    if (!moved)
+      throw problem_of(moved.error());
+  }
+  return {200, text_of({{"code", "success"}, {"transferred", led.size()}})};
+}
+
 http_answer give_up(const http_services& services, const http_question& question) {
   services.node.ask(step_down{question.partition()});
   return done_answer();
@@ -156,6 +181,7 @@ constexpr http_route change_table[] = {
   {"POST", "/v1/replication-factor", administration, "factor timeout_ms", replicate_all},
   {"POST", "/v1/operations/{}/cancel", administration, "timeout_ms", cancel},
   {"POST", "/v1/members/{}/remove", administration, "timeout_ms", remove_named},
+  {"POST", "/v1/members/{}/drain", administration, "timeout_ms", drain},
   {"POST", "/v1/members/{}/maintenance", administration, "on timeout_ms", maintain},
   {"POST", "/v1/leave", administration, "timeout_ms", leave},
 };

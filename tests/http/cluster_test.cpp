@@ -75,6 +75,15 @@ CAF_TEST(each node shows and changes the whole cluster) {
   CAF_CHECK_EQUAL(status["partitions"].size(), 7u);
 }
 
+CAF_TEST(any node drains another one) {
+  CAF_REQUIRE(test::eventually([&] {
+    return post_to(0, "/v1/partitions/1/transfer", {{"target", "n2"}}).status == 200;
+  }));
+  CAF_REQUIRE(test::eventually([&] { return post_to(0, "/v1/members/n2/drain", json::object()).status == 200; }));
+  CAF_CHECK(get_from(1, "/v1/status").content["partitions"][1]["role"] != "leader");
+  CAF_CHECK_EQUAL(post_to(0, "/v1/members/n9/drain", json::object()).status, 404);
+}
+
 CAF_TEST(without a majority a node is not ready and says why) {
   CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
   nodes[1]->stop_now();

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the models exhaustively: run.sh [founding | split]. Without an argument: both.
+# Checks the models exhaustively: run.sh [founding | disks | split]. Without an argument: all.
 # Needs spin and a C compiler. Prints the number of states. Fails if an assertion can fail, or if a seeded bug is not
 # found.
 set -eu
@@ -48,6 +48,12 @@ check_fails() { # name, model, options
 if [ "${1:-founding}" = founding ]; then
   check "founding" founding
   check_fails "founding, seeded bug: an order with any ticket" founding -DANY_TICKET
+fi
+if [ "${1:-disks}" = disks ]; then
+  check "disks" disks
+  for bug in ANY_VALUE NO_RECORD SAME_ID; do
+    check_fails "disks, seeded bug $bug" disks -D$bug
+  done
 fi
 if [ "${1:-split}" = split ]; then
   check "one operation, three terms" split -DOPERATIONS=1 -DTERMS=3

@@ -15,6 +15,8 @@ CAF_TEST(a server that has lost its disk under load returns by itself with all e
     user.await_progress(200);
     auto lost = user.leader_of(1, 0).node;
     replace_disk(servers, user, lost);
+    auto news = cluster::name_of(lost) + " returned with an empty disk: replacing its 3 replicas";
+    CAF_CHECK(eventually([&] { return servers.output_of((lost + 1) % 3).find(news) != std::string::npos; }));
     for (std::size_t i = 0; i < servers.size(); ++i)
       CAF_CHECK(user.await_voters(i, {0, 1, 2}));
     user.await_progress(200);
