@@ -168,6 +168,7 @@ public:
 
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
+    cafx::clean_up_before_monitors(this);
     set_down_handler([this](const caf::down_msg& x) { on_down(x); });
     core_.tick(now());
     for (auto& node : std::exchange(config_.nodes, {}))

@@ -84,13 +84,4 @@ void use_library_handlers(caf::scheduled_actor* self) {
   });
 }
 
-void clean_up_before_monitors(caf::scheduled_actor* self) {
-  self->set_exit_handler([](caf::scheduled_actor* me, caf::exit_msg& order) {
-    if (!order.reason)
-      return;
-    me->on_exit();
-    me->quit(std::move(order.reason));
-  });
-}
-
 } // namespace kommander::cafx

@@ -192,6 +192,10 @@ void refuse_unexpected_messages(caf::scheduled_actor& self) {
   });
 }
 
+void clean_up_before_monitors(caf::scheduled_actor*) {
+  // CAF 0.17 has this order.
+}
+
 void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
              execution_context* context, caf::message_id id) {
   receiver->enqueue(std::move(sender), id, std::move(content), context);

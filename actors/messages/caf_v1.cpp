@@ -74,6 +74,18 @@ void refuse_unexpected_messages(caf::scheduled_actor& self) {
   });
 }
 
+/// CAF has no hook for this. But `quit` destroys the default handler, and the last attached function runs first.
+void clean_up_before_monitors(caf::scheduled_actor* self) {
+  auto on_quit = [](caf::scheduled_actor* me) {
+    if (me->getf(caf::abstract_actor::is_shutting_down_flag))
+      me->attach_functor([me] { me->on_exit(); });
+  };
+  std::shared_ptr<caf::scheduled_actor> guard{self, on_quit};
+  self->set_default_handler([guard](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
+    return refuse_message(*me, content);
+  });
+}
+
 void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
              execution_context* context, caf::message_id id) {
   receiver->enqueue(caf::make_mailbox_element(std::move(sender), id, std::move(content)), context);

@@ -164,6 +164,7 @@ void node_impl::on_exit() {
 
 void node_impl::start_all() {
   cafx::use_library_handlers(this);
+  cafx::clean_up_before_monitors(this);
   set_down_handler([this](const caf::down_msg& x) { on_down(x); });
   set_exit_handler([this](caf::exit_msg& x) {
     if (!x.reason)

@@ -44,7 +44,10 @@ bool is_similar(std::string_view x, std::string_view y, std::size_t edits = 2) {
 /// Returns `kommander.port is 7` for errors. Hides secrets, also those with a misspelt name.
 std::string given_value(const std::string& name, const caf::config_value& value) {
   auto is_group = caf::holds_alternative<caf::settings>(value);
-  auto text = name.find("secret") != std::string::npos ? "(hidden)" : caf::deep_to_string(value);
+  auto plain = cafx::value_as<std::string>(value);
+  auto text = name.find("secret") != std::string::npos ? "(hidden)"
+              : plain                                  ? '"' + *plain + '"'
+                                                       : caf::deep_to_string(value);
   return group_name + "." + name + " is " + (is_group ? "a group" : text);
 }
 

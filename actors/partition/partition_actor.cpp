@@ -64,6 +64,7 @@ partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
 
 partition_impl::behavior_type partition_impl::make_behavior() {
   cafx::use_library_handlers(this);
+  cafx::clean_up_before_monitors(this);
   set_down_handler([this](const caf::down_msg& down) {
     if (down.source != parts_.machine.plain.address())
       return release_holds(down.source);
@@ -125,6 +126,8 @@ partition_impl::behavior_type partition_impl::make_behavior() {
 }
 
 void partition_impl::on_exit() {
+  if (!parts_.sleep)
+    return; // the second call
   answer_all(status::replication_failed, "the partition has ended on this node; the entries may still be committed");
   end_range_export();
   for (auto session : export_.close_all())

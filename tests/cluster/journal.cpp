@@ -62,7 +62,7 @@ state_machine::behavior_type machine(state_machine::pointer self, journal_ptr to
   return {
     [=](const apply_entries& x) {
       if (!x.restored && hooks.end && hooks.end())
-        self->quit(caf::exit_reason::unhandled_exception);
+        self->quit(caf::sec::runtime_error);
       return answer(take(*to, hooks, x.partition, x.entries, x.restored));
     },
   };

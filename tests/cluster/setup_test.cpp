@@ -151,7 +151,7 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"auth-mode=\"secret\"", "auth-mode is \"secret\", but must be disabled, shared_secret or mutual_tls"},
     {"client-rights=\"read\"", "client-rights is \"read\", but must be propose_and_read or administration"},
     {"heartbeat-interval=100", "heartbeat-interval is 100, but must be 1 ms to 24 h"},
-    {"heartbeat-interval=1500us", "heartbeat-interval is 1500us, but must be 1 ms to 24 h"},
+    {"heartbeat-interval=500us", "heartbeat-interval is 500us, but must be 1 ms to 24 h"},
     {"port=70000", "port is 70000, but must be 0 to 65535"},
     {"node-id=-1", "node-id is -1, but must be 0 to 4294967295"},
     {"node-name=5", "node-name is 5, but must be 0 to 255 bytes of text"},

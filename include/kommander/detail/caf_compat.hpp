@@ -47,7 +47,7 @@ bool mailbox_is_empty(Self* self) {
 /// first in every actor.
 void use_library_handlers(caf::scheduled_actor* self);
 
-/// Makes an exit message call `on_exit` before monitors learn of the end; CAF 1.x calls it afterwards. It then runs twice.
+/// Makes `on_exit` run before monitors learn of the end; CAF 1.x then calls it again. Follows `use_library_handlers`.
 void clean_up_before_monitors(caf::scheduled_actor* self);
 
 /// Puts `content` into the mailbox of `receiver`. `sender` and `context` may be null.
