@@ -58,7 +58,7 @@ change_result change(session& cluster, const options& line, const std::string& w
   return result;
 }
 
-void report(const options& line, const change_result& result, const std::string& text) {
+void report_change(const options& line, const change_result& result, const std::string& text) {
   screen out;
   if (line.json)
     return out.write_json({{"status", to_string(result.code)},
@@ -94,7 +94,7 @@ void create(const options& line) {
               : create_partition(partition_id{line.other});
   request.replication_factor = line.factor;
   auto made = change(cluster, line, "creation", request);
-  report(line, made, "Created " + name_of(made.partition) + ".");
+  report_change(line, made, "Created " + name_of(made.partition) + ".");
 }
 
 void split(const options& line) {
@@ -106,7 +106,8 @@ void split(const options& line) {
   auto owns_keys = found == nullptr || found->routed || line.boundary != any_key;
   auto request = owns_keys ? split_partition(source, line.boundary, target) : split_unrouted(source, target);
   auto made = change(cluster, line, "split of " + name_of(source), request);
-  report(line, made, "Split " + name_of(source) + ": a part of its keys is now in " + name_of(made.partition) + ".");
+  report_change(line, made,
+                "Split " + name_of(source) + ": a part of its keys is now in " + name_of(made.partition) + ".");
 }
 
 void merge(const options& line) {
@@ -114,7 +115,7 @@ void merge(const options& line) {
   partition_id survivor{*line.partition};
   partition_id source{line.other};
   auto made = change(cluster, line, "merge of " + name_of(source), merge_partitions(survivor, source));
-  report(line, made, "Merged " + name_of(source) + " into " + name_of(survivor) + ".");
+  report_change(line, made, "Merged " + name_of(source) + " into " + name_of(survivor) + ".");
 }
 
 void remove(const options& line) {
@@ -132,7 +133,7 @@ void remove(const options& line) {
                             : "This deletes " + name_of(id) + " and its data on all nodes.")
                   + " Continue?");
   auto gone = change(cluster, line, "removal of " + name_of(id), request);
-  report(line, gone, "Removed " + name_of(id) + ".");
+  report_change(line, gone, "Removed " + name_of(id) + ".");
 }
 
 namespace {
@@ -169,9 +170,9 @@ void prefer(const options& line) {
     request.preferred.node = cluster.find_member(line.node).id;
   auto where = id ? name_of(id) : "all partitions without their own preference";
   auto made = change(cluster, line, "preference for " + where, request);
-  report(line, made,
-         line.clears ? "Removed the preferred leader of " + where + "."
-                     : "The balancer moves the leaders of " + where + " when the cluster is stable.");
+  report_change(line, made,
+                line.clears ? "Removed the preferred leader of " + where + "."
+                            : "The balancer moves the leaders of " + where + " when the cluster is stable.");
 }
 
 void cancel(const options& line) {
@@ -186,7 +187,7 @@ void cancel(const options& line) {
   if (!is_done)
     check(what, {answer->code, answer->reason});
   answer->code = status::success;
-  report(line, *answer, "Cancelled operation " + to_string(id) + ". Its partitions are as before.");
+  report_change(line, *answer, "Cancelled operation " + to_string(id) + ". Its partitions are as before.");
 }
 
 void replicate(const options& line) {
@@ -206,7 +207,7 @@ void replicate(const options& line) {
       std::this_thread::sleep_for(pause_between_looks);
     }
   });
-  report(line, accepted, "The new number of replicas is in force.");
+  report_change(line, accepted, "The new number of replicas is in force.");
 }
 
 } // namespace ctl

@@ -16,7 +16,7 @@ inline constexpr std::chrono::seconds patience{30};
 
 struct config : caf::actor_system_config {
   config() {
-    cafx::apply_recommended_settings(*this);
+    cafx::prepare(*this);
   }
 };
 
