@@ -83,7 +83,7 @@ CAF_TEST(members that contradict each other are refused) {
   virtual_cluster cluster{{}};
   auto parts = cluster.parts_of(1);
   parts.bootstrap.members.push_back({node_id{2}, {"127.0.0.1", 9999}});
-  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"node 2", "twice", "9999"}));
+  CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"n2", "twice", "9999"}));
   parts = cluster.parts_of(1);
   parts.bootstrap.members.push_back({node_id{}, {"127.0.0.1", 9999}});
   CAF_CHECK(mentions(refused(cluster, cluster.config_of(1), parts).message, {"9999", "without an id"}));

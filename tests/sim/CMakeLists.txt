@@ -63,4 +63,4 @@ kommander_compile_together(kommander_sim_seeded MOST 20)
 target_include_directories(kommander_sim_seeded PRIVATE "${seeded}" "${seeded}/map")
 target_link_libraries(kommander_sim_seeded PRIVATE kommander_flags PUBLIC kommander_sim)
 
-kommander_suite(sim_bugs SOURCES bugs/bugs_test.cpp LINK kommander_sim_seeded TIMEOUT 900)
+kommander_suite(sim_bugs SOURCES bugs/bugs_test.cpp LINK kommander_sim_seeded TIMEOUT 900 READS_CHECKOUT)

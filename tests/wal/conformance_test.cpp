@@ -81,13 +81,9 @@ CAF_TEST(the log in SQLite with five shards passes every case) {
 
 CAF_TEST(the cases detect each wrong log) {
   for (const auto& wrong : wrong_logs()) {
-    std::size_t found = 0;
-    std::string first;
-    for (const auto& x : wal_conformance_cases())
-      if (auto what = x.run({wrong.make(), 1, {}, {}}); !what.empty() && found++ == 0)
-        first = x.name + ": " + what;
-    CAF_MESSAGE(wrong.what << ": " << found << " cases, first \"" << first << "\"");
-    CAF_CHECK(found > 0);
+    auto detects = [&](const wal_conformance_case& each) { return !each.run({wrong.make(), 1, {}, {}}).empty(); };
+    CAF_MESSAGE(wrong.what);
+    CAF_CHECK(std::ranges::any_of(wal_conformance_cases(), detects));
   }
   // The base of the wrong logs must pass all cases.
   for (const auto& x : wal_conformance_cases())

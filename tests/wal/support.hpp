@@ -13,6 +13,7 @@
 #include <iterator>
 #include <map>
 #include <memory>
+#include <sstream>
 #include <string>
 #include <vector>
 
@@ -34,7 +35,9 @@ inline image image_of(const std::string& directory) {
   image result;
   for (const auto& x : std::filesystem::directory_iterator{directory}) {
     std::ifstream in{x.path(), std::ios::binary};
-    result[x.path().filename().string()] = std::string{std::istreambuf_iterator<char>{in}, {}};
+    std::ostringstream content;
+    content << in.rdbuf();
+    result[x.path().filename().string()] = std::move(content).str();
   }
   return result;
 }

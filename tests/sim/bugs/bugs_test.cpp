@@ -3,6 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 #include <cstdlib>
+#include <fstream>
 #include <string_view>
 
 #include "tests/sim/bugs/active_bug.hpp"
@@ -16,18 +17,26 @@ namespace {
 constexpr std::uint64_t seeds_max = 2000;
 constexpr std::uint64_t ticks = 10'000;
 
+std::uint64_t first_seed_of(const std::string& bug) {
+  std::ifstream file{KOMMANDER_SOURCE_DIR "/tests/sim/bugs/first_seeds.txt"};
+  for (std::string line; std::getline(file, line);)
+    if (line.starts_with(bug + " "))
+      return std::stoull(line.substr(bug.size()));
+  return 1;
+}
+
 void find_all(const std::vector<seeded_bug>& bugs, const plan_overrides& overrides) {
   const auto* only = std::getenv("KOMMANDER_SIM_BUG"); // name of a single bug
   for (const auto& bug : bugs) {
     if (only != nullptr && std::string_view{only} != bug.name)
       continue;
-    auto found = hunt(bug, seeds_max, ticks, overrides);
+    auto found = hunt(bug, seeds_max, ticks, overrides, first_seed_of(bug.name));
     auto name = std::string{bug.name};
     name.resize(std::max<std::size_t>(name.size(), 40), ' ');
     if (found.seeds == 0)
       CAF_ERROR("not found: " << bug.name << ": " << bug.what);
     else
-      CAF_MESSAGE(name << " seeds " << found.seeds << ", tick " << found.tick << ": " << found.violation);
+      CAF_MESSAGE(name << " seed " << found.seeds << ", tick " << found.tick << ": " << found.violation);
   }
 }
 } // namespace

@@ -28,10 +28,12 @@ const std::vector<seeded_bug>& seeded_map_bugs() {
   return all;
 }
 
-hunt_result hunt(const seeded_bug& bug, std::uint64_t seeds_max, std::uint64_t ticks, const plan_overrides& overrides) {
+hunt_result hunt(const seeded_bug& bug, std::uint64_t seeds_max, std::uint64_t ticks, const plan_overrides& overrides,
+                 std::uint64_t first) {
   active_bug = bug.name;
   hunt_result result;
-  for (std::uint64_t seed = 1; seed <= seeds_max && result.seeds == 0; ++seed) {
+  for (std::uint64_t tried = 0; tried < seeds_max && result.seeds == 0; ++tried) {
+    auto seed = (first - 1 + tried) % seeds_max + 1;
     auto run = run_plan(draw_plan(seed, ticks, overrides));
     if (!run.ok())
       result = {seed, run.tick, run.violation};

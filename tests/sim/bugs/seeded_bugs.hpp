@@ -22,13 +22,13 @@ const std::vector<seeded_bug>& seeded_bugs();
 const std::vector<seeded_bug>& seeded_map_bugs();
 
 struct hunt_result {
-  std::uint64_t seeds = 0; ///< Number of seeds up to the one that failed. 0: the bug was not found.
+  std::uint64_t seeds = 0; ///< Seed that has failed. 0: the bug was not found.
   std::uint64_t tick = 0;
   std::string violation;
 };
 
-/// Runs the seeds 1, 2, … with `bug` until one fails.
+/// Runs the seeds 1 to `seeds_max` with `bug` until one fails. Begins at `first`.
 hunt_result hunt(const seeded_bug& bug, std::uint64_t seeds_max, std::uint64_t ticks,
-                 const plan_overrides& overrides = {});
+                 const plan_overrides& overrides = {}, std::uint64_t first = 1);
 
 } // namespace kommander::sim
