@@ -4,6 +4,10 @@
 
 namespace kommander {
 
+void register_messages(caf::actor_system_config& config) {
+  cafx::add_types<caf::id_block::kommander_messages>(config);
+}
+
 KOMMANDER_INSPECT(propose, x.partition, x.type, x.payloads, x.auto_commit, x.expected_generation, x.key_hash, x.client,
                   x.sequence, x.decide_within, x.forward, x.timeout)
 KOMMANDER_INSPECT(batch_entry, x.type, x.payload, x.auto_commit, x.expected_generation, x.key_hash)
@@ -75,9 +79,5 @@ KOMMANDER_INSPECT(partition_status, x.partition, x.role, x.term, x.leader, x.fir
 KOMMANDER_INSPECT(node_status, x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
                   x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
                   x.disconnected)
-
-void register_messages(caf::actor_system_config& config) {
-  cafx::add_types<caf::id_block::kommander_messages>(config);
-}
 
 } // namespace kommander

@@ -125,8 +125,7 @@ private:
 
   void take_picture() {
     for (const auto& name : changed_) {
-      std::ifstream in{path_ + "/" + name, std::ios::binary};
-      std::string content{std::istreambuf_iterator<char>{in}, {}};
+      auto content = file_content(path_ + "/" + name);
       auto& x = now_[name];
       x.size = content.size();
       content.resize(std::min(content.size(), sizes_[name].first));

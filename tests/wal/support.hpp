@@ -31,14 +31,17 @@ using kommander::test::temporary_directory;
 /// Content of a directory by file name. An image of an open log equals the files after the death of its process.
 using image = std::map<std::string, std::string>;
 
+inline std::string file_content(const std::filesystem::path& path) {
+  std::ifstream in{path, std::ios::binary};
+  std::ostringstream content;
+  content << in.rdbuf();
+  return std::move(content).str();
+}
+
 inline image image_of(const std::string& directory) {
   image result;
-  for (const auto& x : std::filesystem::directory_iterator{directory}) {
-    std::ifstream in{x.path(), std::ios::binary};
-    std::ostringstream content;
-    content << in.rdbuf();
-    result[x.path().filename().string()] = std::move(content).str();
-  }
+  for (const auto& file : std::filesystem::directory_iterator{directory})
+    result[file.path().filename().string()] = file_content(file.path());
   return result;
 }
 

@@ -43,10 +43,8 @@ public:
     auto error = before(operation::sync);
     if (error == 0)
       error = segment_disk::sync(file);
-    if (error == 0 && std::filesystem::is_regular_file(file.path())) {
-      std::ifstream in{file.path(), std::ios::binary};
-      synced[name_of(file.path())] = std::string{std::istreambuf_iterator<char>{in}, {}};
-    }
+    if (error == 0 && std::filesystem::is_regular_file(file.path()))
+      synced[name_of(file.path())] = file_content(file.path());
     return error;
   }
 
