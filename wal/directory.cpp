@@ -47,9 +47,12 @@ result<done> prepare_directory(const std::string& path) {
 }
 
 std::string_view adapter_in(const std::string& path) {
-  // A file that each log has from its creation on.
-  constexpr std::pair<const char*, std::string_view> logs[] = {
-    {"CURRENT", "rocksdb"}, {"shard-0.sqlite", "sqlite"}, {"segment-log", "segment"}};
+  // Files that each log has from its creation on. A log that has lost one must not look like an empty directory.
+  constexpr std::pair<const char*, std::string_view> logs[] = {{"CURRENT", "rocksdb"},
+                                                               {"shard-0.sqlite", "sqlite"},
+                                                               {"segment-log", "segment"},
+                                                               {"IDENTITY", "rocksdb"},
+                                                               {"shard-1.sqlite", "sqlite"}};
   std::error_code ignored;
   for (const auto& [file, adapter] : logs)
     if (std::filesystem::exists(path + "/" + file, ignored))

@@ -27,7 +27,9 @@ struct connect_again {
 };
 
 /// Request to a connector.
-struct connect_now {};
+struct connect_now {
+  endpoint where;
+};
 
 struct connect_outcome {
   raft_actor handle;        ///< Invalid after a failure.
@@ -81,11 +83,12 @@ connect_outcome identify(const raft_actor& node, const endpoint& where, millisec
 }
 
 /// Connecting blocks, so each remote node has a connector with a thread of its own.
-connector_actor::behavior_type connector(connector_actor::pointer self, endpoint where, milliseconds timeout,
+connector_actor::behavior_type connector(connector_actor::pointer self, milliseconds timeout,
                                          const client_security& security) {
   cafx::use_library_handlers(self);
   return {
-    [=](const connect_now&) {
+    [=](const connect_now& order) {
+      const auto& [where] = order;
       auto found = connect(self->system(), where, timeout, security);
       return found ? identify(*found, where, timeout, security) : connect_outcome{{}, found.error().message};
     },
@@ -120,6 +123,13 @@ struct known_node {
   endpoint address;          ///< Port 0: the node is in this process.
   std::string name;          ///< Name for errors.
   std::string problem;       ///< Reason why the last attempt to connect has failed. Empty: it has not.
+  endpoint listed;           ///< Address in the roster. Port 0: none.
+  bool uses_listed = false;
+
+  /// Each failure changes between both addresses: the node may have moved, or only a tunnel may reach it.
+  [[nodiscard]] const endpoint& next_address() const {
+    return uses_listed && listed.port != 0 ? listed : address;
+  }
 };
 
 /// Returns the problem with a node's description, or an empty text.
@@ -243,7 +253,7 @@ private:
     known.address = node.address;
     auto security = config_.security;
     security.node = node.id;
-    known.connector = spawn<caf::detached>(connector, node.address, config_.connect_timeout, std::move(security));
+    known.connector = spawn<caf::detached>(connector, config_.connect_timeout, std::move(security));
     connect_to(id);
   }
 
@@ -252,7 +262,7 @@ private:
     if (found == nodes_.end() || !found->second.connector || found->second.handle)
       return; // the node was replaced
     auto by = found->second.connector;
-    request(by, caf::infinite, connect_now{})
+    request(by, caf::infinite, connect_now{found->second.next_address()})
       .then([=, this](const connect_outcome& outcome) { on_connected(id, by, outcome); }, [](const caf::error&) {});
   }
 
@@ -262,6 +272,8 @@ private:
       return;
     core_.tick(now());
     found->second.problem = outcome.problem;
+    if (!outcome.handle)
+      found->second.uses_listed = !found->second.uses_listed;
     if (outcome.found.id && outcome.found.id != id)
       correct_id(id, outcome);
     else if (outcome.handle)
@@ -418,10 +430,9 @@ private:
   /// Finds nodes that the configuration does not name, and follows their addresses.
   void follow_roster(const cluster_roster& roster) {
     for (const auto& member : roster.members) {
-      auto known = nodes_.find(member.id);
-      if (member.client.port == 0 || (known != nodes_.end() && (known->second.handle || !known->second.connector)))
-        continue;
-      if (known == nodes_.end() || known->second.address != member.client)
+      if (auto known = nodes_.find(member.id); known != nodes_.end())
+        known->second.listed = member.client;
+      else if (member.client.port != 0)
         on_node({member.id, member.name, member.client, {}});
     }
   }

@@ -135,7 +135,10 @@ void client_core::tick(time_point now) {
 std::optional<node_id> client_core::take_refresh() {
   if (!wants_map_ || map_asked_ || now_ < map_not_before_ || nodes_.empty())
     return std::nullopt;
-  map_asked_ = next_node();
+  auto next =
+    nodes_.upper_bound(map_node_); // a turn of its own, or the search for a leader could skip a node each time
+  map_node_ = (next == nodes_.end() ? nodes_.begin() : next)->first;
+  map_asked_ = map_node_;
   map_asked_at_ = now_;
   return map_asked_;
 }

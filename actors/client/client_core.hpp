@@ -189,6 +189,7 @@ private:
   time_point now_{};
   std::map<node_id, bool> nodes_; ///< Reachable nodes. True: runs in this process.
   node_id last_node_;             ///< Last node in the rotation.
+  node_id map_node_;              ///< Node that was last asked for the map.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   bool wants_map_ = true;

@@ -2,6 +2,7 @@
 #include <iomanip>
 #include <iostream>
 #include <map>
+#include <set>
 #include <sstream>
 
 #include <caf/io/middleman.hpp>
@@ -162,6 +163,7 @@ std::vector<std::string> unread_arguments(const caf::actor_system_config& config
 /// All samples become gauges with their present names: CAF's counters and histograms cannot take over a value.
 void publish_metrics(caf::actor_system& system, const std::string& node, const std::string& text) {
   const std::string help_mark = "# HELP ";
+  std::set<const caf::telemetry::dbl_gauge*> present;
   std::istringstream lines{text};
   for (std::string line, help; std::getline(lines, line);) {
     if (line.starts_with(help_mark))
@@ -173,8 +175,18 @@ void publish_metrics(caf::actor_system& system, const std::string& node, const s
     for (const auto& [label, value] : found.labels)
       labels.emplace_back(label, value);
     auto name = found.name.substr(found.name.find('_') + 1);
-    system.metrics().gauge_instance<double>("kommander", name, labels, help)->value(found.value);
+    auto* gauge = system.metrics().gauge_instance<double>("kommander", name, labels, help);
+    gauge->value(found.value);
+    present.insert(gauge);
   }
+  // CAF cannot remove a sample, for example the lag of a follower after this node has stopped leading.
+  auto reset_missing = [&]<class Value>(const auto* family, const auto* metric, const Value* value) {
+    auto is_node = [&](const auto& label) { return label.name() == "node" && label.value() == node; };
+    if constexpr (std::is_same_v<Value, caf::telemetry::dbl_gauge>)
+      if (family->prefix() == "kommander" && !present.contains(value) && std::ranges::any_of(metric->labels(), is_node))
+        const_cast<Value*>(value)->value(0);
+  };
+  system.metrics().collect(reset_missing);
 }
 
 } // namespace kommander::cafx

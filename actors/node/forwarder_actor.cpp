@@ -60,10 +60,12 @@ queue_cost cost_of_request(const application_request& what) {
   return {1, small_request.bytes + (question != nullptr ? question->payload.size() : 0)};
 }
 
-/// True if the request may be sent twice without harm.
+/// True if the request may be sent to the leader twice without harm.
 bool is_repeatable(const application_request& what) {
   if (const auto* proposal = std::get_if<propose>(&what))
     return static_cast<bool>(proposal->client);
+  if (const auto* question = std::get_if<query>(&what))
+    return question->forward;
   const auto* batch = std::get_if<propose_batch>(&what);
   return batch == nullptr || batch->client;
 }
@@ -159,6 +161,9 @@ private:
     auto& open = open_.at(number);
     const auto& question = std::get<query>(open.what);
     auto here = parts_.routes->find(question.partition);
+    if (!here && !question.forward)
+      return refuse(number, status::restore_in_progress,
+                    "partition " + to_string(question.partition) + " does not run on this node yet; repeat the query");
     if (!here)
       return send_to_leader(number);
     auto attempt = begin_attempt(open);

@@ -87,6 +87,8 @@ result<raft_actor> connect_to(caf::scoped_actor& self, const net::network_access
   auto connection = net::dial(access, target, limits);
   if (!connection.ok())
     return connection.error();
+  auto end = steady_clock::now() + timeout;
+  auto is_interrupted = false;
   result<raft_actor> answer = cannot_connect(target.where, "no answer");
   self->request(access.broker, timeout, caf::connect_atom_v, caf::io::scribe_ptr{*connection}, target.where.port)
     .receive(
@@ -98,6 +100,7 @@ result<raft_actor> connect_to(caf::scoped_actor& self, const net::network_access
           answer = cannot_connect(target.where, "there is no client port of a Kommander node of this version");
       },
       [&](const caf::error& why) {
+        is_interrupted = why == caf::sec::connection_timeout; // each heartbeat of CAF 1.x ends the attempts in progress
         if (why == caf::sec::request_timeout)
           answer = cannot_connect(target.where, "no answer within " + std::to_string(timeout.count()) + " ms");
         else
@@ -105,7 +108,7 @@ result<raft_actor> connect_to(caf::scoped_actor& self, const net::network_access
       });
   if (!answer.ok())
     (*connection)->cut();
-  return answer;
+  return is_interrupted ? connect_to(self, access, target, limits, time_left(end)) : answer;
 }
 
 } // namespace

@@ -73,18 +73,47 @@ CAF_TEST(a state machine without a handler answers no queries) {
 CAF_TEST(a query ends although the state machine hangs) {
   using hanging = state_machine::extend_with<query_handler>;
   testing::cluster nodes{[](caf::actor_system& system, std::size_t) -> machine_handle {
-    return system.spawn(
-      [](hanging::stateful_pointer<std::vector<caf::response_promise>> self) -> hanging::behavior_type {
-        return {[](const apply_entries&) { return applied{}; },
-                [self](const machine_query&) {
-                  auto never = self->make_response_promise<caf::typed_response_promise<machine_answer>>();
-                  cafx::state(self).push_back(never);
-                  return never;
-                }};
-      });
+    return system.spawn([](hanging::stateful_pointer<std::vector<caf::typed_response_promise<machine_answer>>> self)
+                          -> hanging::behavior_type {
+      return {[](const apply_entries&) { return applied{}; },
+              [self](const machine_query&) {
+                auto never = self->make_response_promise<caf::typed_response_promise<machine_answer>>();
+                cafx::state(self).push_back(never);
+                return never;
+              }};
+    });
   }};
   nodes.start_all();
   nodes.leader_of(p);
   auto answer = nodes.await(nodes.ask<query_result>(nodes.node(1), query{p, bytes{"a"}}));
   CAF_CHECK(answer.code == status::proposal_timeout);
+}
+
+CAF_TEST(a query that may not be forwarded stays on its node while it waits and the leader changes) {
+  using machine = state_machine::extend_with<query_handler>;
+  using promise = caf::typed_response_promise<machine_answer>;
+  testing::cluster nodes{[](caf::actor_system& system, std::size_t number) -> machine_handle {
+    return system.spawn([number](machine::stateful_pointer<std::vector<promise>> self) -> machine::behavior_type {
+      return {[](const apply_entries&) { return applied{}; },
+              [=](const machine_query&) -> caf::result<machine_answer> {
+                if (number != 3)
+                  return machine_answer{};
+                return cafx::state(self).emplace_back(self->make_response_promise<promise>());
+              }};
+    });
+  }};
+  nodes.start_all();
+  const partition_id home{1};
+  auto lead = [&](std::size_t number) {
+    nodes.wait_until(
+      [&] {
+        return nodes.call(1, transfer_leadership{home, node_id{number}}) || nodes.leader_of(home) == number;
+      },
+      "the node leads");
+  };
+  lead(1);
+  auto open =
+    nodes.ask<query_result>(nodes.node(3), query{.partition = home, .policy = read_policy::local, .forward = false});
+  lead(2);
+  CAF_CHECK(nodes.await(open).code == status::proposal_timeout);
 }

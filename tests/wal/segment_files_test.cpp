@@ -218,6 +218,13 @@ CAF_TEST(a new log has segment files and an existing one keeps its adapter) {
   CAF_CHECK(holds(*open(segment_wal(directory / "new")), 1, make_entries(1, 3, 1)));
 }
 
+CAF_TEST(no new log begins beside one that has lost a file) {
+  temporary_directory directory;
+  { write(*open(rocksdb_wal(directory / "log")), append(1, 1, 3, 1)); }
+  std::filesystem::remove(directory / "log/CURRENT");
+  CAF_CHECK(!wal_by_name("auto", directory / "log")().ok());
+}
+
 CAF_TEST(repeated starts do not fill the disk) {
   temporary_directory directory;
   auto path = directory / "log";
