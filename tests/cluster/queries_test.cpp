@@ -112,8 +112,8 @@ CAF_TEST(a query that may not be forwarded stays on its node while it waits and 
       "the node leads");
   };
   lead(1);
-  auto open =
-    nodes.ask<query_result>(nodes.node(3), query{.partition = home, .policy = read_policy::local, .forward = false});
+  auto open = nodes.ask<query_result>(
+    nodes.node(3), query{.partition = home, .payload = {}, .policy = read_policy::local, .forward = false});
   lead(2);
   CAF_CHECK(nodes.await(open).code == status::proposal_timeout);
 }
