@@ -2,6 +2,8 @@
 
 #include <caf/io/all.hpp>
 
+#include "tests/process/harness/handle_message.hpp"
+
 namespace process_test {
 
 using namespace kommander;

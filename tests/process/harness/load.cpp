@@ -3,6 +3,8 @@
 #include <optional>
 #include <unordered_map>
 
+#include "tests/process/harness/handle_message.hpp"
+
 namespace process_test {
 
 using namespace kommander;
