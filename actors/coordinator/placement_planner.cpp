@@ -50,6 +50,13 @@ private:
            && have_majority(placement.former);
   }
 
+  /// True if the new voters of a switch have lost their majority. The group does not switch to them; see
+  /// `next_members`.
+  [[nodiscard]] bool must_turn_back(const partition_placement& placement) const {
+    return placement.phase == placement_phase::switching && !have_majority(placement.replicas)
+           && have_majority(placement.former);
+  }
+
   /// Moves a partition with a wrong number of replicas, or with `urgent`, with replicas on nodes that do not vote.
   /// Returns true if it must move, now or later.
   bool mend(const partition_info& partition, bool urgent) {
@@ -63,6 +70,8 @@ private:
       return false;
     if (keep.size() == wanted && keep.size() == now.size() && placement.is_placed())
       return false;
+    if (urgent && must_turn_back(placement))
+      move(partition, placement.former);
     if (!may_move(partition))
       return true;
     if (!can_decide(partition))

@@ -11,11 +11,12 @@ namespace kommander {
 class stale_goal_filter {
 public:
   /// Returns why the group's leader must not follow the goal of `request`. If it may, the result is empty, and older
-  /// goals are rejected from then on. `map` is the partition map of this node, or null.
-  std::string take(const group_request& request, const partition_map* map) {
+  /// goals are rejected from then on. `map` is the partition map of this node, or null. `logged` is the placement
+  /// of the group's last configuration: after a restart, the map may be older.
+  std::string take(const group_request& request, const partition_map* map, map_version logged = {}) {
     const auto* here = map != nullptr ? map->find(request.partition) : nullptr;
     auto known_placement = here != nullptr && here->placement.is_placed() ? here->placement.version : map_version{};
-    auto placement = std::max(placement_, known_placement);
+    auto placement = std::max({placement_, known_placement, logged});
     if (request.placed < placement)
       return too_old("replicas", request.placed, placement);
     placement_ = request.placed;

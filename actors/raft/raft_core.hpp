@@ -293,6 +293,8 @@ public:
   [[nodiscard]] node_id voted_for() const noexcept;
   [[nodiscard]] node_id leader_id() const noexcept; ///< 0: unknown.
   [[nodiscard]] bool is_leader() const noexcept;
+  /// True for this node, and for peers that answer the heartbeats of this leader.
+  [[nodiscard]] bool reaches(node_id node) const;
   /// True if this node leads, its no-op is committed, and everything before it is applied (design rule 4).
   [[nodiscard]] bool is_ready() const noexcept;
   /// True if this leader waits for its successor. It accepts no requests until the transfer succeeds or fails.
@@ -398,6 +400,7 @@ private:
   void append_entry(entry added);
   void cut_log(log_index from);
   void advance_commit(log_index index);
+  [[nodiscard]] log_index last_unneeded() const noexcept;
   void collect_apply();
   void emit_apply(std::vector<entry> entries);
   void answer(proposal_id id, status code);

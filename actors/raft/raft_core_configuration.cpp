@@ -117,6 +117,16 @@ node_id raft_core::most_complete_voter(const leader& self) const {
   return best;
 }
 
+/// Neither measure is enough alone: reads begin rounds faster than a distant peer answers, and a quiescent group has none.
+bool raft_core::reaches(node_id node) const {
+  const auto* self = std::get_if<leader>(&role_);
+  if (self == nullptr || !self->peers.contains(node))
+    return node == options_.self;
+  const auto& peer = self->peers.at(node);
+  auto is_recent = now_ - peer.heard <= options_.heartbeat_interval * static_cast<int>(unanswered_rounds_max);
+  return peer.round_heard != 0 && (is_recent || peer.round_heard + unanswered_rounds_max >= self->round);
+}
+
 status raft_core::refuse_change() {
   if (has_failed())
     return status::errored;

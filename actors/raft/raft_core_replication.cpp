@@ -60,6 +60,8 @@ bool raft_core::is_well_formed(const raft_message& message, const append_request
 }
 
 void raft_core::take_entries(const append_request& request) {
+  if (out_.append.empty())
+    out_.append.reserve(request.entries.size());
   for (const auto& next : request.entries) {
     if (next.index <= log_.last()) {
       if (next.index <= log_.boundary().index || log_.matches({next.index, next.term}))

@@ -105,8 +105,9 @@ struct map_place {
   partition_id partition;
   map_version expected; ///< Refused unless it is the version of the placement.
   placement_phase to = placement_phase::adding;
-  std::vector<node_id>
-    replicas; ///< With `adding`: wanted voters, ascending. May replace nodes that are still being added.
+  /// With `adding`: wanted voters, ascending. May replace nodes that are still being added. During a switch, only the
+  /// former voters are valid: the switch turns back.
+  std::vector<node_id> replicas;
 
   friend bool operator==(const map_place&, const map_place&) = default;
 };

@@ -45,6 +45,11 @@ std::string wrong_with_replicas(const std::vector<node_id>& replicas, const clus
 
 placement_outcome add(partition_info& partition, const cluster_roster& roster, const map_place& step) {
   auto& placement = partition.placement;
+  if (placement.phase == placement_phase::switching && step.replicas == placement.former) {
+    // The switch turns back. It may have happened already, so all nodes keep their replicas until the group settles.
+    std::swap(placement.former, placement.replicas);
+    return {status::success, {}, true};
+  }
   if (placement.phase == placement_phase::switching)
     return placement_refused(status::errored, partition_name(partition.id) + " is switching its replicas");
   if (auto wrong = wrong_with_replicas(step.replicas, roster); !wrong.empty())

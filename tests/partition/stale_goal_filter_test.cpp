@@ -62,6 +62,12 @@ CAF_TEST(goals of an older placement are refused) {
   CAF_CHECK_EQUAL(fresh.take(of_placement(21), &map), ""); // its own copy is behind
 }
 
+CAF_TEST(a restarted leader knows the placement from its log) {
+  const auto map = known(9, 10);
+  CAF_CHECK_NOT_EQUAL(stale_goal_filter{}.take(of_placement(19), &map, map_version{20}), "");
+  CAF_CHECK_EQUAL(stale_goal_filter{}.take(of_placement(20), &map, map_version{20}), "");
+}
+
 CAF_TEST(a partition with a placement does not follow the roster) {
   stale_goal_filter x;
   CAF_CHECK_EQUAL(x.take(of_roster(5), nullptr), "");

@@ -144,11 +144,12 @@ private:
         auto stays =
           was.phase == placement_phase::adding && where.replicas == was.replicas && where.former == was.former;
         auto shrinks = std::ranges::includes(where.former, where.replicas);
-        return was.phase != placement_phase::switching && (stays || shrinks) ? "" : " switches too early";
+        auto turns_back = where.replicas == was.former && where.former == was.replicas;
+        return (was.phase == placement_phase::switching ? turns_back : stays || shrinks) ? "" : " switches too early";
       }
       default:
         if (was.phase == placement_phase::switching)
-          return " turns back";
+          return " adds replicas during a switch";
         return was.phase == placement_phase::adding && where.former != was.former ? " loses its former voters" : "";
     }
   }

@@ -212,6 +212,21 @@ CAF_TEST(a change that only removes replicas does not wait for a new one) {
   CAF_CHECK(x.where(1).former == ids({1, 2, 3}));
 }
 
+CAF_TEST(a switch to an evicted node turns back) {
+  stage x{4, 1, 2};
+  x.place(1, placement_phase::adding, {2, 3});
+  x.place(1, placement_phase::switching);
+  CAF_CHECK(x.plan({1, 2, 4}).empty()); // node 3 may return
+  x.leave(3, true);
+  auto steps = x.plan({1, 2, 4});
+  CAF_REQUIRE_EQUAL(steps.size(), 1u);
+  CAF_CHECK_EQUAL(x.story.word(steps.front()), "changed");
+  CAF_CHECK(x.where(1).replicas == ids({1, 2}));
+  CAF_CHECK(x.where(1).hosts(node_id{3})); // it may vote already
+  CAF_CHECK_EQUAL(x.place(1, placement_phase::settled), "changed");
+  CAF_CHECK(!x.where(1).hosts(node_id{3}));
+}
+
 CAF_TEST(a step for another version is refused) {
   stage x{3, 1, 2};
   const auto old = x.where(1).version;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/partition/actor/partition_impl.hpp"
+#include "actors/partition/next_members.hpp"
 
 namespace kommander {
 
@@ -19,16 +20,20 @@ caf::result<group_report> partition_impl::on_group(const group_request& request)
     return group_refusal(stopped->code, std::move(stopped->reason));
   if (!core_.is_ready())
     return group_refusal(status::node_is_not_leader, explain(status::node_is_not_leader, partition_));
-  if (auto old = request.has_goal ? goals_.take(request, parts_.links->map().get()) : std::string{}; !old.empty())
+  auto logged = core_.configurations().current().placed;
+  if (auto old = request.has_goal ? goals_.take(request, parts_.links->map().get(), logged) : std::string{};
+      !old.empty())
     return group_refusal(status::stale_membership, std::move(old));
   auto current = describe_group(status::success);
   auto reached = current.settled && current.voters == request.voters && current.learners == request.learners;
   if (!request.has_goal || reached)
     return current;
+  auto next = next_members(core_, request);
+  if (next.voters != current.voters || next.learners != current.learners)
+    log_->info("partition {}: changing the group to {} voters and {} learners", partition_.value(), next.voters.size(),
+               next.learners.size());
   auto promise = make_response_promise<group_promise>();
-  log_->info("partition {}: changing the group to {} voters and {} learners", partition_.value(), request.voters.size(),
-             request.learners.size());
-  step(change_configuration_input{callers_.add(promise), request.voters, request.learners, request.placed});
+  step(change_configuration_input{callers_.add(promise), next.voters, next.learners, next.placed});
   stepped();
   return promise;
 }
@@ -73,7 +78,8 @@ std::optional<control_result> partition_impl::refuse_handover(const handover_req
   if (auto reason = refuse_target(request.target); !reason.empty())
     return refused(status::errored, std::move(reason));
   auto peer = std::ranges::lower_bound(group.peers, request.target, {}, &group_peer::node);
-  auto is_known = peer != group.peers.end() && peer->node == request.target && peer->known;
+  auto is_new = self->round <= unanswered_rounds_max; // the first answer may still be on its way
+  auto is_known = peer != group.peers.end() && peer->node == request.target && (peer->known || is_new);
   if (!is_known || peer->lag > handover_lag_max || parts_.sleep->suspects(request.target))
     return refused(status::errored,
                    parts_.links->short_name(request.target) + " does not answer, or lacks too many of its entries");

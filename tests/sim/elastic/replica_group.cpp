@@ -1,4 +1,5 @@
 // Configuration of a replica's group and its changes, as in actors/partition/actor/members.cpp.
+#include "actors/partition/next_members.hpp"
 #include "tests/sim/elastic/replica.hpp"
 
 namespace kommander::sim {
@@ -18,13 +19,13 @@ void elastic_replica::group(const group_request& x, const partition_map* map, co
   auto leads = core().leader_id();
   if (!core().is_ready())
     return done(refused_group(status::node_is_not_leader, leads));
-  if (x.has_goal && !goals_.take(x, map).empty())
+  if (x.has_goal && !goals_.take(x, map, core().configurations().current().placed).empty())
     return done(refused_group(status::stale_membership, leads));
   auto now = describe_group(status::success);
   auto reached = now.settled && now.voters == x.voters && now.learners == x.learners;
   if (!x.has_goal || reached)
     return done(now);
-  auto id = owner_.change_group(partition_, x);
+  auto id = owner_.change_group(partition_, next_members(core(), x));
   callers_.emplace(id, [=, this](const core_reply& y) {
     done(delivery_ ? describe_group(y.code) : refused_group(status::storage_failed, {}));
   });
