@@ -64,10 +64,22 @@ struct stopped_node {
   std::uint64_t cluster = 0;
   std::uint32_t recoveries = 0;     ///< Number of earlier recoveries of this log.
   std::vector<stored_group> groups; ///< The first one is partition 0.
+  std::vector<node_info> members;   ///< Nodes with known names.
+  map_state map;
 };
 
-std::string voters_text(const std::vector<node_id>& voters) {
-  return voters.empty() ? "none" : format_node_list(without_disks(voters));
+/// Returns the name of a member, or `prefix` and its number.
+std::string name_in(const stopped_node& node, node_id id, const std::string& prefix = "node ") {
+  auto is_named = [id](const node_info& member) { return is_same_node(member.id, id) && !member.name.empty(); };
+  auto found = std::ranges::find_if(node.members, is_named);
+  return found != node.members.end() ? found->name : prefix + to_string(without_disk(id));
+}
+
+std::string voters_text(const stopped_node& node, const std::vector<node_id>& voters) {
+  std::string names;
+  for (auto id : without_disks(voters))
+    names += (names.empty() ? "" : ",") + name_in(node, id, "");
+  return names.empty() ? "none" : names;
 }
 
 // -- reading ------------------------------------------------------------------------------------------------------
@@ -93,6 +105,29 @@ result<done> read_groups(stopped_node& node, const std::string& first_members) {
     node.groups.push_back({id, std::move(*found), history.current()});
   }
   return done{};
+}
+
+/// Returns the newest partition map in the log, as far as it is readable.
+map_state newest_map(const stopped_node& node) {
+  constexpr std::size_t read_bytes_max = std::size_t{4} << 20;
+  const auto& system = node.groups.front().found;
+  map_state state;
+  auto next = system.boundary.index + 1;
+  if (system.kept)
+    if (auto kept = replicated_state::decode(system.kept->data)) {
+      state = kept->map();
+      next = std::max(next, system.kept->index + 1);
+    }
+  while (next <= system.last) {
+    auto entries = node.log->read(partition_id{}, next, system.last, read_bytes_max);
+    if (!entries || entries->empty())
+      break;
+    for (const auto& entry : *entries)
+      if (auto command = entry.kind == entry_kind::control ? decode_map_command(entry.payload) : std::nullopt)
+        state.apply(entry.index, *command);
+    next = entries->back().index + 1;
+  }
+  return state;
 }
 
 result<stopped_node> read_node(const wal_factory& factory) {
@@ -122,12 +157,16 @@ result<stopped_node> read_node(const wal_factory& factory) {
   node.cluster = *cluster;
   if (auto read = read_groups(node, first_members); !read)
     return read.error();
+  node.map = newest_map(node);
+  for (const auto& member : node.map.map().roster.members)
+    node.members.push_back({without_disk(member.id), member.address, member.name});
   return node;
 }
 
 result<recovery_report> describe(stopped_node& node) {
   recovery_report report;
   report.cluster_id = node.cluster_id;
+  report.members = node.members;
   report.node = without_disk(node.self);
   report.cluster = node.cluster != 0 ? cluster_text(node.cluster) : std::string{};
   for (const auto& group : node.groups)
@@ -146,28 +185,21 @@ result<recovery_report> describe(stopped_node& node) {
 
 // -- checks -------------------------------------------------------------------------------------------------------
 
-/// Returns the name of a node in the request, or "node 7" without one.
-std::string name_in(const recovery_request& request, node_id id) {
-  auto is_named = [id](const node_info& member) { return is_same_node(member.id, id) && !member.name.empty(); };
-  auto found = std::ranges::find_if(request.members, is_named);
-  return found != request.members.end() ? found->name : "node " + to_string(without_disk(id));
-}
-
 result<done> check_request(const stopped_node& node, const recovery_request& request) {
   if (!is_same_node(request.survivor, node.self))
-    return invalid_argument("the log belongs to " + name_in(request, node.self) + ", but the request names "
-                            + name_in(request, request.survivor) + " as the survivor: use the survivor's own log");
+    return invalid_argument("the log belongs to " + name_in(node, node.self) + ", but the request names "
+                            + name_in(node, request.survivor) + " as the survivor: use the survivor's own log");
   if (request.reason.empty() || request.reason.size() > reason_bytes_max)
     return invalid_argument("the reason has " + std::to_string(request.reason.size())
                             + " bytes, but must have 1 to 1000: the log records it");
   if (std::ranges::all_of(node.groups, [&](const auto& group) { return group.is_complete_alone(node.self); }))
-    return invalid_argument(name_in(request, node.self)
+    return invalid_argument(name_in(node, node.self)
                             + " is already the only voter of all its partitions: start it without a recovery");
   return done{};
 }
 
 /// Returns the reason against the recovery of a group, or an empty text. `perhaps_alive` includes this node.
-std::string objection(const stored_group& group, node_id self, const std::vector<node_id>& perhaps_alive) {
+std::string objection(const stored_group& group, const stopped_node& node, const std::vector<node_id>& perhaps_alive) {
   auto prefix = "partition " + to_string(group.partition) + ": ";
   if (!group.found.damage.empty())
     return prefix + "the log is damaged (" + group.found.damage + "); another survivor may have a more complete log";
@@ -175,37 +207,15 @@ std::string objection(const stored_group& group, node_id self, const std::vector
     return prefix + "this node has lost entries before, and has not received them again";
   if (group.found.state == hard_state{} && !group.found.last)
     return prefix + "the log is empty";
-  if (group.present.is_only_voter(self))
+  if (group.present.is_only_voter(node.self))
     return {};
-  if (!group.present.is_voter(self))
-    return prefix + "this node is not one of its voters (" + voters_text(group.voters()) + ")";
+  if (!group.present.is_voter(node.self))
+    return prefix + "this node is not one of its voters (" + voters_text(node, group.voters()) + ")";
   if (tally(group.present, perhaps_alive, {}) == vote_result::won)
-    return prefix + "a majority of its voters (" + voters_text(group.voters())
-           + ") may be alive: this node, voters that accept connections, and voters without a known address";
+    return prefix + "a majority of its voters (" + voters_text(node, group.voters())
+           + ") may be alive: this node, voters that accept connections, and voters without an address in the request "
+             "(--members)";
   return {};
-}
-
-/// Returns the newest partition map in the log, as far as it is readable.
-partition_map newest_map(const stopped_node& node) {
-  constexpr std::size_t read_bytes_max = std::size_t{4} << 20;
-  const auto& system = node.groups.front().found;
-  map_state state;
-  auto next = system.boundary.index + 1;
-  if (system.kept)
-    if (auto kept = replicated_state::decode(system.kept->data)) {
-      state = kept->map();
-      next = std::max(next, system.kept->index + 1);
-    }
-  while (next <= system.last) {
-    auto entries = node.log->read(partition_id{}, next, system.last, read_bytes_max);
-    if (!entries || entries->empty())
-      break;
-    for (const auto& entry : *entries)
-      if (auto command = entry.kind == entry_kind::control ? decode_map_command(entry.payload) : std::nullopt)
-        state.apply(entry.index, *command);
-    next = entries->back().index + 1;
-  }
-  return state.map();
 }
 
 /// Checks whether the other voters are down, and adds the results to the report. Returns the reasons against recovery.
@@ -228,33 +238,32 @@ std::vector<std::string> check_losses(const stopped_node& node, const recovery_r
     if (reached == report.reachable.end() && std::ranges::any_of(asked, is_it))
       continue;
     perhaps_alive.push_back(id);
-    auto name = name_in(request, id);
+    auto name = name_in(node, id);
     report.warnings.push_back(reached != report.reachable.end()
                                 ? name + " accepts connections at " + to_string(reached->address)
                                     + ": stop it, and delete its log"
                                 : name + " is a voter, but the request has no address for it, so it was not checked");
   }
   std::vector<std::string> objections;
-  for (const auto& partition : newest_map(node).partitions)
+  for (const auto& partition : node.map.map().partitions)
     if (partition.state != partition_state::removed && partition.placement.is_placed()
         && !partition.placement.hosts(node.self))
       objections.push_back("partition " + to_string(partition.id) + ": it was on nodes "
-                           + voters_text(partition.placement.replicas)
+                           + voters_text(node, partition.placement.replicas)
                            + ", and this log has none of its entries; its data would be lost");
   for (const auto& group : node.groups)
-    if (auto text = objection(group, node.self, perhaps_alive); !text.empty())
+    if (auto text = objection(group, node, perhaps_alive); !text.empty())
       objections.push_back(std::move(text));
   report.warnings.insert(report.warnings.end(), objections.begin(), objections.end());
   return objections;
 }
 
-failure refusal(const std::vector<std::string>& objections, const recovery_request& request,
-                const recovery_report& report) {
+failure refusal(const std::vector<std::string>& objections, const stopped_node& node, const recovery_report& report) {
   std::string text = "the cluster was not recovered, and nothing was changed";
   for (const auto& objection : objections)
     text += "; " + objection;
   for (const auto& peer : report.reachable)
-    text += "; " + name_in(request, peer.id) + " accepts connections at " + to_string(peer.address);
+    text += "; " + name_in(node, peer.id) + " accepts connections at " + to_string(peer.address);
   return {status::insufficient_voters, text + ". To recover nevertheless, force it (--force)"};
 }
 
@@ -289,21 +298,40 @@ std::set<node_id> lost_members(const stopped_node& node) {
   return all;
 }
 
+/// Returns the next step of a placement towards `self` alone. The node hosts the partition after each step.
+std::optional<map_place> step_towards(const partition_info& partition, node_id self) {
+  const auto& now = partition.placement;
+  auto is_there = now.replicas == std::vector{self};
+  auto step = [&](placement_phase to, std::vector<node_id> replicas = {}) {
+    return map_place{partition.id, now.version, to, std::move(replicas)};
+  };
+  if (partition.state == partition_state::removed || !now.is_placed() || !now.hosts(self)
+      || (is_there && now.phase == placement_phase::settled))
+    return std::nullopt;
+  if (now.phase != placement_phase::switching)
+    return is_there ? step(placement_phase::switching) : step(placement_phase::adding, {self});
+  return std::ranges::binary_search(now.replicas, self) ? step(placement_phase::settled)
+                                                        : step(placement_phase::adding, now.former);
+}
+
 /// Removes the lost members from the roster. Otherwise, the leader of partition 0 would place replicas on them again. A
 /// change that does not apply to a member has no effect.
 void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_write& system) {
-  std::vector<member_change> changes{{member_step::stay, node.self, {}, {}, false, {}},
-                                     {member_step::promote, node.self, {}, {}, false, {}}};
-  for (auto id : lost_members(node)) {
-    changes.push_back({member_step::leave, id, {}, {}, true, {}});
-    changes.push_back({member_step::remove, id, {}, {}, false, {}});
-  }
+  auto state = node.map;
   auto last = system.entries.back();
   auto append = [&](const map_command& command) {
     system.entries.push_back({++last.index, last.term, {}, entry_kind::control, {}, encode(command), {}});
+    return state.apply(last.index, command).changed;
   };
-  for (const auto& change : changes)
-    append(change);
+  append(member_change{member_step::stay, node.self, {}, {}, false, {}});
+  append(member_change{member_step::promote, node.self, {}, {}, false, {}});
+  for (const auto& partition : node.map.map().partitions) // a member with replicas cannot leave
+    for (auto step = step_towards(partition, node.self); step && append(*step);)
+      step = step_towards(*state.map().find(partition.id), node.self);
+  for (auto id : lost_members(node)) {
+    append(member_change{member_step::leave, id, {}, {}, true, {}});
+    append(member_change{member_step::remove, id, {}, {}, false, {}});
+  }
   append(map_rename{cluster});
 }
 
@@ -311,21 +339,23 @@ result<done> carry_out(stopped_node& node, const recovery_request& request, reco
   auto cluster = random_number();
   report.cluster = cluster_text(cluster);
   auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
-  auto audit = fmt::format("cluster {} ({}), recovered from node {} alone on {:%Y-%m-%d %H:%M:%S} UTC{}\nreason: {}\n",
-                           report.cluster, node.cluster_id, report.node.value(),
-                           fmt::gmtime(std::chrono::system_clock::to_time_t(now)), request.force ? ", forced" : "",
-                           request.reason);
+  auto audit =
+    fmt::format("cluster {} ({}), recovered from {} alone on {:%Y-%m-%d %H:%M:%S} UTC{}\nreason: {}\n", report.cluster,
+                node.cluster_id, name_in(node, node.self), fmt::gmtime(std::chrono::system_clock::to_time_t(now)),
+                request.force ? ", forced" : "", request.reason);
   for (const auto& warning : report.warnings)
     audit += "warning: " + warning + "\n";
   std::vector<partition_write> writes;
   for (const auto& group : node.groups) {
-    if (group.partition && group.is_complete_alone(node.self)) // partition 0 gets the new id of the cluster
+    // Partition 0 gets the new id of the cluster. A placement may be newer than the map in this log.
+    if (group.partition && group.is_complete_alone(node.self) && !group.present.placed)
       continue;
     auto& write = writes.emplace_back(rewrite(group, node.self));
     const auto& entry = write.entries.front();
-    audit += fmt::format("partition {}: voters {} became {}, with entry {} of term {} after entry {} of term {}\n",
-                         group.partition.value(), voters_text(group.voters()), report.node.value(), entry.index.value(),
-                         entry.term.value(), group.last().index.value(), group.last().term.value());
+    audit +=
+      fmt::format("partition {}: voters {} became {}, with entry {} of term {} after entry {} of term {}\n",
+                  group.partition.value(), voters_text(node, group.voters()), name_in(node, node.self, ""),
+                  entry.index.value(), entry.term.value(), group.last().index.value(), group.last().term.value());
     if (!group.partition)
       rewrite_map(node, cluster, write);
   }
@@ -360,6 +390,7 @@ result<recovery_report> recover_offline(const wal_factory& log, const recovery_r
   auto node = read_node(log);
   if (!node)
     return node.error();
+  node->members.insert(node->members.end(), request.members.begin(), request.members.end());
   if (auto good = check_request(*node, request); !good)
     return good.error();
   auto report = describe(*node);
@@ -367,7 +398,7 @@ result<recovery_report> recover_offline(const wal_factory& log, const recovery_r
     return report.error();
   auto objections = check_losses(*node, request, *report);
   if (!objections.empty() && !request.force)
-    return refusal(objections, request, *report);
+    return refusal(objections, *node, *report);
   if (auto written = carry_out(*node, request, *report); !written)
     return written.error();
   return report;

@@ -16,8 +16,11 @@ wal_factory log_of(const options& line) {
   return wal_by_name(line.wal_adapter, line.wal_path);
 }
 
-/// Returns the name of a voter on the command line, or its number.
-std::string name_of(const options& line, node_id id) {
+/// Returns the name of a voter in the log or on the command line, or its number.
+std::string name_of(const options& line, const recovery_report& report, node_id id) {
+  for (const auto& member : report.members)
+    if (member.id == id && !member.name.empty())
+      return member.name;
   for (const auto& member : line.members)
     if (member.node.id == id)
       return member.name;
@@ -36,7 +39,7 @@ table groups_table(const options& line, const recovery_report& report) {
   for (const auto& group : report.groups) {
     std::vector<std::string> voters;
     for (auto voter : group.voters)
-      voters.push_back(name_of(line, voter));
+      voters.push_back(name_of(line, report, voter));
     std::ranges::sort(voters, comes_before);
     auto trouble = !group.damage.empty() ? "damaged: " + group.damage : group.quarantined ? "may lack entries" : "";
     result.rows.push_back({group.partition.value(), group.last.index.value(), group.last.term.value(),
@@ -58,7 +61,7 @@ void print(const options& line, const recovery_report& report) {
                            {"warnings", texts(report.warnings)},
                            {"recoveries", texts(report.audit)}});
   }
-  out.write("Log of node " + name_of(line, report.node) + " in cluster " + report.cluster_id
+  out.write("Log of node " + name_of(line, report, report.node) + " in cluster " + report.cluster_id
             + (report.cluster.empty() ? "" : ", id " + report.cluster) + ". More entries than shown may be committed.");
   out.write(groups);
   for (const auto& text : report.audit)

@@ -243,6 +243,7 @@ struct recovery_report {
   std::vector<std::string> warnings;  ///< Warnings for the user, one sentence each.
   std::vector<std::string>
     audit; ///< Records of all recoveries of this log, the oldest first. Each record has several lines of text.
+  std::vector<node_info> members; ///< Members of the cluster with their names, as far as the log has them.
 };
 
 /// Parameters of `recover_offline`.

@@ -16,7 +16,7 @@ add_dependencies(process_harness kommander-server)
 
 kommander_suite(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
 kommander_suite(process_links SOURCES links_test.cpp harness/child.cpp harness/network.cpp harness/port.cpp
-                LINK kommander_flags ALONE)
+                LINK kommander_flags REAL_TIME)
 kommander_suite(process_crash SOURCES crash_test.cpp LINK process_harness kommander)
 kommander_suite(process_linearizability SOURCES linearizability_test.cpp LINK process_harness kommander
                 kommander_linearizability)

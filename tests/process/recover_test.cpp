@@ -137,3 +137,24 @@ CAF_TEST(a partition that was only on a lost disk is named in the log and remove
     CAF_CHECK(eventually([&] { return user.lead(lost, 0); }));
   });
 }
+
+CAF_TEST(placed partitions get new replicas after a recovery) {
+  auto options = patient_options(2);
+  options.arguments.push_back("--replication-factor=3");
+  with_cluster(options, [](cluster& servers, client& user) {
+    user.run();
+    user.await_progress(50);
+    CAF_CHECK_EQUAL(user.verdict(), "");
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      servers.kill(i);
+    CAF_CHECK(run_ctl(servers, {}, {"inspect", "--wal-path=" + servers.wal_path(survivor)}).says("n1 n2 n3"));
+    CAF_CHECK(recover(servers, {"--reason=two of three are lost"}).says("recovered from n3"));
+    servers.start(survivor);
+    user.await_ready(survivor);
+    CAF_CHECK(eventually([&] { return user.members(survivor).roster.members.size() == 1; }));
+    return_empty(servers, user, 0, {0, survivor});
+    user.run();
+    user.await_progress(50);
+    CAF_CHECK_EQUAL(user.verdict(), "");
+  });
+}
