@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 
+#include "actors/common/heard_names.hpp"
 #include "actors/common/log.hpp"
 #include "kommander/types.hpp"
 
@@ -11,12 +12,6 @@ namespace kommander::net {
 
 /// Returns the logger `kommander.net`. Store it for frequent lines, because the look-up takes a lock.
 std::shared_ptr<spdlog::logger> network_log();
-
-/// Notes the name of a node for `node_label`. Ids follow from names, so one table serves the whole process.
-void remember_node_name(const std::string& name);
-
-/// Returns "node n1" for errors of a handshake, which only carries ids. Unknown name: "node 7".
-std::string node_label(node_id id);
 
 /// Admits one log line in five seconds.
 class log_limiter {

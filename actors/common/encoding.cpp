@@ -12,6 +12,22 @@ constexpr std::uint8_t varint_more = 0x80;
 /// Flag in the kind byte of an entry with an origin.
 constexpr std::uint8_t has_origin = 0x80;
 
+constexpr std::size_t varint_bytes_max = 10;
+
+/// Returns the end of the written bytes.
+char* write_varint(char* to, std::uint64_t number) noexcept {
+  for (; number >= varint_more; number >>= varint_bits)
+    *to++ = static_cast<char>(static_cast<std::uint8_t>(number) | varint_more);
+  *to++ = static_cast<char>(number);
+  return to;
+}
+
+char* write_fixed64(char* to, std::uint64_t number) noexcept {
+  for (auto i = 0; i < 8; ++i, number >>= 8)
+    *to++ = static_cast<char>(number & 0xff);
+  return to;
+}
+
 } // namespace
 
 std::uint8_t format_max() noexcept {
@@ -21,23 +37,15 @@ std::uint8_t format_max() noexcept {
 // -- byte_writer --------------------------------------------------------------------------------------------------
 
 void byte_writer::put_varint(std::uint64_t x) {
-  char buffer[10];
-  std::size_t n = 0;
-  while (x >= varint_more) {
-    buffer[n++] = static_cast<char>(static_cast<std::uint8_t>(x) | varint_more);
-    x >>= varint_bits;
-  }
-  buffer[n++] = static_cast<char>(x);
-  out_.append(buffer, n);
+  if (x < varint_more)
+    return put_byte(static_cast<std::uint8_t>(x));
+  char buffer[varint_bytes_max];
+  out_.append(std::string_view{buffer, write_varint(buffer, x)});
 }
 
 void byte_writer::put_fixed64(std::uint64_t x) {
   char buffer[8];
-  for (auto& c : buffer) {
-    c = static_cast<char>(x & 0xff);
-    x >>= 8;
-  }
-  out_.append(buffer, sizeof buffer);
+  out_.append(std::string_view{buffer, write_fixed64(buffer, x)});
 }
 
 void byte_writer::put_bytes(std::string_view x) {
@@ -46,15 +54,14 @@ void byte_writer::put_bytes(std::string_view x) {
 }
 
 void byte_writer::put(const entry& x) {
-  put(x.index);
-  put(x.term);
-  put(x.time);
+  char head[7 * varint_bytes_max]; // one append for all numbers, because each entry is encoded five times
+  auto* end = write_varint(write_varint(head, x.index.value()), x.term.value());
+  end = write_varint(write_fixed64(end, x.time.time), x.time.node);
   auto kind = static_cast<std::uint8_t>(x.kind);
-  put_byte(x.origin.client ? kind | has_origin : kind);
-  if (x.origin.client) {
-    put(x.origin.client);
-    put_varint(x.origin.sequence);
-  }
+  *end++ = static_cast<char>(x.origin.client ? kind | has_origin : kind);
+  if (x.origin.client)
+    end = write_varint(write_varint(end, x.origin.client.value()), x.origin.sequence);
+  out_.append(std::string_view{head, end});
   put_bytes(x.type);
   put_bytes(x.payload.view());
 }

@@ -94,6 +94,8 @@ public:
 
   /// Sets the size of the share. Only for a single user that does not take or return amounts otherwise.
   void hold(queue_cost cost) noexcept {
+    if (cost == queue_cost{entries_.load(), bytes_.load()})
+      return;
     from_->take(cost);
     from_->give_back({entries_.exchange(cost.entries), bytes_.exchange(cost.bytes)});
   }

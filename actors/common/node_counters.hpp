@@ -62,6 +62,7 @@ struct node_counters {
   time_histogram applies;                 ///< From a message to the state machine to its answer.
   event_counter elections;                ///< Campaigns of this node, because it heard no leader.
   event_counter leader_changes;           ///< New leaders that this node has learned.
+  event_counter unanswered_forwards;      ///< Forwarded requests that have ended without an answer of their partition.
   event_counter snapshots_sent;
   event_counter snapshots_installed;
   event_counter missed_pings;  ///< Pings of the failure detector without any answer.

@@ -5,7 +5,7 @@ namespace kommander::detail {
 namespace {
 
 /// Maximum number of messages that an actor handles in a turn. The scheduler continues with the others.
-constexpr std::size_t turn_messages_max = 50;
+constexpr std::size_t turn_messages_max = 300;
 
 thread_local turn* present_turn = nullptr;
 
@@ -37,19 +37,11 @@ bool turn::serves(caf::actor_system& system) const noexcept {
   return cafx::scheduler_of(system) == scheduler_;
 }
 
-void turn::give_up() {
-  while (next_ < end_)
-    cafx::schedule(*scheduler_, jobs_[next_++]);
-  next_ = end_ = jobs_max;
-}
-
 void turn::take_job(caf::resumable* job) {
-  if (end_ < jobs_max) {
+  if (end_ < jobs_max)
     jobs_[end_++] = job;
-    return;
-  }
-  give_up();
-  cafx::schedule(*scheduler_, job);
+  else
+    cafx::schedule(*scheduler_, job);
 }
 
 } // namespace kommander::detail

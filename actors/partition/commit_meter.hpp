@@ -5,6 +5,7 @@
 #include <array>
 #include <cmath>
 #include <cstdint>
+#include <numbers>
 #include <vector>
 
 #include "kommander/types.hpp"
@@ -30,10 +31,7 @@ public:
     if (current.number != number)
       current = second{number, 0, {}};
     current.entries += entries;
-    std::size_t bucket = 0;
-    while (bucket + 1 < buckets && top_of(bucket) < waited)
-      ++bucket;
-    ++current.waits[bucket];
+    ++current.waits[static_cast<std::size_t>(std::lower_bound(tops.begin(), tops.end() - 1, waited) - tops.begin())];
   }
 
   [[nodiscard]] commit_rates look(time_point now) const {
@@ -53,7 +51,7 @@ public:
       std::uint64_t sum = 0;
       for (std::size_t i = 0; i < buckets; ++i)
         if (sum += waits[i]; sum >= rank && sum > 0)
-          return top_of(i);
+          return tops[i];
       return duration{0};
     };
     return {static_cast<double>(entries) / window_seconds, quantile(0.5), quantile(0.99)};
@@ -72,10 +70,15 @@ private:
     return std::chrono::duration_cast<std::chrono::seconds>(time.time_since_epoch()).count();
   }
 
-  /// Returns the longest wait of a bucket.
-  static duration top_of(std::size_t bucket) {
-    return std::chrono::microseconds{static_cast<std::int64_t>(std::exp2(static_cast<double>(bucket) / 2))};
-  }
+  /// Longest wait of each bucket.
+  static constexpr auto tops = [] {
+    std::array<duration, buckets> result{};
+    for (std::size_t i = 0; i < buckets; ++i) {
+      auto top = static_cast<double>(std::uint64_t{1} << i / 2) * (i % 2 == 0 ? 1 : std::numbers::sqrt2);
+      result[i] = std::chrono::microseconds{static_cast<std::int64_t>(top)};
+    }
+    return result;
+  }();
 
   std::vector<second> seconds_; ///< Ring buffer, allocated by the first proposal: most partitions of a node never lead.
 };

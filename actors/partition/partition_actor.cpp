@@ -35,7 +35,7 @@ replicated_state kept_state_of(const partition_parts& parts) {
 } // namespace
 
 partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
-  : prompt_actor{cfg, parts.has_threads},
+  : prompt_actor{cfg},
     partition_{parts.options.partition},
     parts_{std::move(parts)},
     log_{component_logger("partition")},
@@ -336,12 +336,11 @@ propose_result partition_impl::result_of(const core_reply& reply) {
   return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason)};
 }
 
-void partition_impl::settle(const open_charge& charge, status code) {
+void partition_impl::settle(const open_charge& charge, status code, time_point at) {
   parts_.proposals->give_back(charge.cost);
   parts_.counters->count_proposal(code, charge.cost.entries);
   if (code != status::success)
     return;
-  auto at = now();
   parts_.counters->commits.note(at - charge.since);
   meter_.committed(at, at - charge.since, charge.cost.entries);
   parts_.slow_commits->note(at - charge.since);

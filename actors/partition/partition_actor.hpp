@@ -115,7 +115,6 @@ struct partition_parts {
   wal_writer writer;                       ///< Gets all writes of this partition.
   wal_reader reader;
   machine_handle machine;
-  bool has_threads = false;                   ///< True if the node runs in real time.
   std::uint64_t cluster = 0;                  ///< Random id of the cluster. 0: not known yet.
   std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
   log_actor forwarder;          ///< Receives requests for which this node no longer leads. Invalid: they are refused.

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/common/heard_names.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/transport.hpp"
 
@@ -136,6 +137,8 @@ public:
   /// Returns the name of a node for the user: "n3", or "node 7" without a known name.
   [[nodiscard]] std::string short_name(node_id id) const {
     auto name = known_name(id);
+    if (name.empty())
+      name = heard_name(id);
     return name.empty() ? "node " + to_string(without_disk(id)) : name;
   }
 

@@ -6,7 +6,7 @@ namespace kommander::net {
 
 template <class Codec>
 void fields(Codec& codec, introduction& content) {
-  auto& [address, card] = content;
+  auto& [address, card, name] = content;
   codec(address.host, address.port, card.node);
   codec.fixed(card.cluster);
   codec(card.start);
@@ -28,11 +28,13 @@ std::string_view to_string(frame_kind kind) noexcept {
   return "invalid";
 }
 
-std::string encode_introduction(const endpoint& address, const node_card& card) {
+std::string encode_introduction(const endpoint& address, const node_card& card, const std::string& name) {
   std::string out;
   byte_writer writer{out};
   introduction content{address, card};
   writer(content);
+  if (!name.empty())
+    writer(name);
   return out;
 }
 
@@ -42,6 +44,7 @@ std::optional<introduction> decode_introduction(const bytes& body) {
   in(result);
   if (!in.ok()) // a later release may add fields at the end
     return std::nullopt;
+  result.name = in.get_view();
   return result;
 }
 

@@ -54,9 +54,10 @@ struct frame {
 struct introduction {
   endpoint address; ///< With a host of 1 to `host_bytes_max` bytes, and a port.
   node_card card;
+  std::string name = {}; ///< Name of the sender, for log lines. May be missing.
 };
 
-std::string encode_introduction(const endpoint& address, const node_card& card = {});
+std::string encode_introduction(const endpoint& address, const node_card& card = {}, const std::string& name = {});
 
 /// Returns nothing if the body is invalid.
 std::optional<introduction> decode_introduction(const bytes& body);

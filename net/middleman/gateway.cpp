@@ -51,6 +51,9 @@ void gateway::receive(caf::mailbox_element_ptr message, cafx::execution_context*
   auto reason = reason_to_distrust(received);
   auto is_trusted = reason.empty();
   auto is_hello = received.kind == frame_kind::hello;
+  if (is_trusted && (is_hello || received.kind == frame_kind::welcome))
+    if (auto content = decode_introduction(received.body))
+      remember_node_name(content->name);
   if (is_trusted && is_hello && received.version == protocol_version && received.receiver == any_node
       && received.cluster == cluster_)
     return answer_refusal(received, message->sender, context, {});
@@ -111,7 +114,7 @@ std::string gateway::reason_to_distrust(const frame& received) const {
 }
 
 std::string gateway::name(node_id id) const {
-  return name_of_ ? name_of_(id) : "node " + to_string(id);
+  return name_of_ ? name_of_(id) : node_label(id);
 }
 
 void gateway::answer_refusal(const frame& received, const caf::strong_actor_ptr& sender,

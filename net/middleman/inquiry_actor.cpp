@@ -114,7 +114,7 @@ private:
     hello.epoch = epoch_;
     hello.sequence = 1;
     hello.kind = frame_kind::hello;
-    hello.body = bytes{encode_introduction(settings_.context.self.address)};
+    hello.body = bytes{encode_introduction(settings_.context.self.address, {}, settings_.context.node_name)};
     cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(hello)), context());
   }
 

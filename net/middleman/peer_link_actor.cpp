@@ -8,7 +8,7 @@
 #include "net/link/outbox.hpp"
 #include "net/link/session.hpp"
 #include "net/log.hpp"
-#include "net/middleman/system_module.hpp"
+#include "net/middleman/frame_sender.hpp"
 
 namespace kommander::net {
 
@@ -111,6 +111,7 @@ private:
   std::shared_ptr<spdlog::logger> log_ = network_log();
   outbox outbox_;
   link_session session_;
+  frame_sender sender_{system(), settings_.access.state};
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_;              ///< The peer's gateway, while a connection to it is open.
   node_id peer_;                              ///< Id of the connected peer, with the number of its disk.
@@ -134,7 +135,7 @@ private:
 };
 
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
-  : prompt_actor{config, true},
+  : prompt_actor{config},
     settings_{std::move(settings)},
     gateway_{static_cast<gateway&>(*settings_.gateway->get())},
     outbox_{outbox_limits_of(settings_.context)},
@@ -408,7 +409,7 @@ void peer_link_impl::greet(frame_kind kind) {
   auto card = own_card();
   shown_renewals_ = card.renewals;
   outgoing_body body;
-  body.content = encode_introduction(settings_.context.self.address, card);
+  body.content = encode_introduction(settings_.context.self.address, card, settings_.context.node_name);
   send_frame(kind, std::move(body));
 }
 
@@ -418,8 +419,9 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   counters_.sent_bytes += next.body.size();
   spoke_ = now();
   // Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
-  auto from = kind == frame_kind::hello ? settings_.gateway : nullptr;
-  cafx::enqueue(remote_, std::move(from), caf::make_message(std::move(next)), context());
+  if (kind != frame_kind::hello)
+    return sender_.send(remote_, connection_.get(), next);
+  cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------

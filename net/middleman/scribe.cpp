@@ -22,7 +22,7 @@ namespace {
 /// Larger buffers are freed when they are empty.
 constexpr std::size_t kept_buffer_bytes = std::size_t{256} << 10;
 
-/// Maximum bytes read at once for a channel.
+/// Maximum bytes read at once.
 constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
 
 /// CAF uses the socket's number as handle. The next connection could then get the handle of a connection that the
@@ -38,6 +38,23 @@ void free_if_large(Buffer& buffer) {
     Buffer{}.swap(buffer);
 }
 
+/// Returns the number of bytes that the kernel has taken. The event loop meets an error again, and handles it.
+std::ptrdiff_t send_some(caf::io::network::native_socket socket, std::span<const char> content) {
+  return std::max<std::ptrdiff_t>(::send(socket, content.data(), content.size(), MSG_NOSIGNAL | MSG_DONTWAIT), 0);
+}
+
+/// Stops after a read that has not filled the buffer. CAF would read again, only to learn that nothing is left.
+struct sparing_tcp : caf::policy::tcp {
+  auto read_some(std::size_t& n, caf::io::network::native_socket socket, void* buffer, std::size_t size) {
+    n = 0;
+    auto state = is_drained ? caf::io::network::rw_state::success : tcp::read_some(n, socket, buffer, size);
+    is_drained = n < size;
+    return state;
+  }
+
+  bool is_drained = false;
+};
+
 } // namespace
 
 void finish_removal(caf::io::network::event_handler& handler) {
@@ -51,7 +68,7 @@ void finish_removal(caf::io::network::event_handler& handler) {
 
 void socket_stream::handle_event(caf::io::network::operation op) {
   detail::turn woken{backend().system()}; // links and partitions handle all received frames on this thread
-  caf::policy::tcp policy;
+  sparing_tcp policy;
   handle_event_impl(op, policy);
 }
 
@@ -60,17 +77,13 @@ void socket_stream::abandon() {
   backend().del(caf::io::network::operation::write, fd(), this);
 }
 
-void socket_stream::send_now(const manager_ptr& manager) {
+bool socket_stream::send_now(const manager_ptr& manager) {
   auto& waiting = wr_buf();
-  if (waiting.empty())
-    return;
-  if (!state_.writing) {
-    auto n = ::send(fd(), waiting.data(), waiting.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    // The event loop meets an error again, and handles it.
-    if (n > 0)
-      waiting.erase(waiting.begin(), waiting.begin() + n);
-  }
+  if (!waiting.empty() && !state_.writing)
+    waiting.erase(waiting.begin(), waiting.begin() + send_some(fd(), cafx::chars(waiting)));
   flush(manager);
+  free_if_large(wr_buf());
+  return state_.writing;
 }
 
 scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr state,
@@ -104,24 +117,14 @@ void scribe::configure_read(caf::io::receive_policy::config) {
     return;
   }
   state_->connections.add(this);
-  if (channel_)
-    stream_.configure_read(caf::io::receive_policy::at_most(wire_bytes_max));
-  await_bytes(packet_header_bytes);
+  stream_.configure_read(caf::io::receive_policy::at_most(wire_bytes_max));
   stream_.start(this);
   if (!channel_)
     return;
   auto started = channel_->start(wire_);
   pass_wire();
-  if (started)
-    stream_.send_now(this);
-  else
+  if (!started)
     distrust(started.error().message);
-}
-
-/// A channel reads any number of bytes.
-void scribe::await_bytes(std::size_t n) {
-  if (!channel_)
-    stream_.configure_read(caf::io::receive_policy::exactly(n));
 }
 
 void scribe::ack_writes(bool enable) {
@@ -129,9 +132,7 @@ void scribe::ack_writes(bool enable) {
 }
 
 cafx::byte_buffer& scribe::wr_buf() {
-  auto& buffer = channel_ ? output_ : stream_.wr_buf();
-  free_if_large(buffer);
-  return buffer;
+  return output_;
 }
 
 cafx::byte_buffer& scribe::rd_buf() {
@@ -144,30 +145,40 @@ void scribe::flush() {
     stream_.wr_buf().clear();
     return;
   }
-  if (channel_ && !send_output())
-    return;
-  if (stream_.wr_buf().size() > limits_->unsent_bytes_max) {
+  if (send_output() && stream_.wr_buf().size() > limits_->unsent_bytes_max) {
     ++state_->counters.overflows;
     cut();
-    return;
   }
-  stream_.send_now(this);
+}
+
+void scribe::send_packet(std::span<const char> packet) {
+  std::unique_lock guard{sending_};
+  auto is_next = wire_.empty(); // otherwise, a call of `pass_wire` follows in any case
+  auto may_write = is_next && !is_behind_;
+  if (may_write && !channel_)
+    packet = packet.subspan(static_cast<std::size_t>(send_some(stream_.fd(), packet)));
+  auto encoded = encode(packet);
+  if (may_write && channel_)
+    wire_.erase(wire_.begin(), wire_.begin() + send_some(stream_.fd(), wire_));
+  auto has_rest = !wire_.empty();
+  guard.unlock();
+  if (!encoded)
+    cut();
+  else if (is_next && has_rest && !state_->stopped)
+    loop_.post([self = scribe_handle{this}] {
+      if (!self->detached())
+        self->flush();
+    });
 }
 
 bool scribe::consume(cafx::execution_context* context, const void* data, std::size_t n) {
-  if (cut_)
+  if (cut_ || detached())
     return false;
   // The broker may release this object while it handles the data.
   scribe_handle guard{this};
   heard_ = clock::now();
   const auto* bytes = static_cast<const char*>(data);
-  if (channel_)
-    return take_wire(context, {bytes, n});
-  if (!expects_payload_)
-    return take_header(context, bytes, n);
-  auto& payload = stream_.rd_buf();
-  payload.resize(n);
-  return take_payload(context, payload);
+  return channel_ ? take_wire(context, {bytes, n}) : take_plain(context, {bytes, n});
 }
 
 bool scribe::take_header(cafx::execution_context* context, const char* data, std::size_t n) {
@@ -185,7 +196,6 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
   cafx::append(header_, {data, n});
   if (filter_.payload_bytes() > 0) {
     expects_payload_ = true;
-    await_bytes(filter_.payload_bytes());
     return true;
   }
   cafx::byte_buffer nothing;
@@ -197,13 +207,14 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
 
 bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& payload) {
   expects_payload_ = false;
-  await_bytes(packet_header_bytes);
   auto is_handshake = !peer();
   switch (filter_.take_payload(payload)) {
     case packet_verdict::cut: return reject();
     case packet_verdict::drop: ++state_->counters.dropped_packets; return true;
     case packet_verdict::pass: break;
   }
+  if (is_handshake && limits_->peers == peer_role::node)
+    state_->connections.add_node(this);
   is_unrouted_ =
     is_handshake && origin_.accepted && basp::dialect.replacing_flag == 0 && state_->connections.has_several(peer());
   for (auto i = 0; i < 4; ++i) // the filter may have shortened the payload
@@ -232,10 +243,11 @@ bool scribe::reject() {
 }
 
 bool scribe::take_wire(cafx::execution_context* context, std::span<const char> wire) {
+  std::unique_lock guard{sending_};
   auto was_open = channel_->is_open();
   auto received = channel_->receive(wire, plain_, wire_);
-  pass_wire();
-  stream_.send_now(this); // also if this is the last output before the end
+  guard.unlock();
+  pass_wire(); // also if this is the last output before the end
   if (!received)
     return distrust(received.error().message);
   if (!was_open && !count_handshake(wire.size()))
@@ -265,6 +277,8 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
   while (!plain.empty()) {
     auto whole = expects_payload_ ? filter_.payload_bytes() : packet_header_bytes;
     auto part = plain.first(std::min(plain.size(), whole - packet_.size()));
+    if (plain.size() >= wire_bytes_max / 2) // a claimed size alone takes no memory
+      packet_.reserve(whole);
     cafx::append(packet_, part);
     plain = plain.subspan(part.size());
     if (packet_.size() < whole)
@@ -282,32 +296,53 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
 }
 
 void scribe::pass_wire() {
+  std::lock_guard guard{sending_};
   cafx::append(stream_.wr_buf(), wire_);
   wire_.clear();
   free_if_large(wire_);
+  is_behind_ = stream_.send_now(this);
+}
+
+/// Appends to `wire_`. Call it under the lock.
+result<done> scribe::encode(std::span<const char> packets) {
+  if (channel_ && !packets.empty())
+    return channel_->send(packets, wire_);
+  wire_.insert(wire_.end(), packets.begin(), packets.end());
+  return done{};
 }
 
 bool scribe::send_output() {
-  if (!channel_->is_open())
+  std::unique_lock guard{sending_};
+  auto is_open = !channel_ || channel_->is_open();
+  auto encoded = is_open ? encode(cafx::chars(output_)) : done{};
+  guard.unlock();
+  if (!is_open)
     return output_.size() <= limits_->unproved_bytes_max
            || distrust("it is not authenticated, and too much output waits for it");
-  if (output_.empty())
-    return true;
-  auto sent = channel_->send(cafx::chars(output_), wire_);
   pass_wire();
   output_.clear();
-  return sent.ok() || distrust(sent.error().message);
+  free_if_large(output_);
+  return encoded.ok() || distrust(encoded.error().message);
 }
 
 /// Closes the connection of a peer that failed to authenticate or sent altered bytes.
 bool scribe::distrust(const std::string& why) {
   ++state_->counters.unproved;
+  {
+    std::lock_guard guard{sending_};
+    objection_ = why;
+  }
   auto suppressed = state_->auth_failures.admit();
   if (suppressed >= 0)
     network_log()->warn("closed the connection {} {}: {} ({} more since the last such line)",
                         origin_.accepted ? "from" : "to", origin_.address, why, suppressed);
   cut();
   return false;
+}
+
+std::string scribe::objection() {
+  std::lock_guard guard{sending_};
+  return objection_;
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps

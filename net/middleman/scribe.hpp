@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <mutex>
 #include <vector>
 
 #include "kommander/detail/caf_compat.hpp"
@@ -38,8 +39,8 @@ public:
   void abandon();
 
   /// Sends as much as the kernel takes at once, and leaves the rest to the event loop. This saves two turns of the loop
-  /// for most messages.
-  void send_now(const manager_ptr& manager);
+  /// for most messages. Returns true if the loop still has to write.
+  bool send_now(const manager_ptr& manager);
 };
 
 struct connection_origin {
@@ -50,7 +51,7 @@ struct connection_origin {
 };
 
 /// CAF's broker sees this object as a connection. Only the middleman's thread calls its functions, except for the
-/// constructor and `cut`.
+/// constructor and where a function says otherwise.
 ///
 /// A channel, if there is one, decodes the received bytes and encodes the broker's output. It holds back this output
 /// until the peer is authenticated.
@@ -74,6 +75,9 @@ public:
   std::string addr() const override;
   std::uint16_t port() const override;
 
+  /// Sends a whole packet between those of the broker, after the handshake. May be called by any thread.
+  void send_packet(std::span<const char> packet);
+
   /// Closes the connection and drops unsent data. May be called by any thread, also before the broker has the
   /// connection.
   void cut();
@@ -88,6 +92,9 @@ public:
   /// True if the handshake is complete and data has arrived recently.
   [[nodiscard]] bool is_lively() const;
 
+  /// Returns why the authentication has failed. Empty: it has not. May be called by any thread.
+  [[nodiscard]] std::string objection();
+
   [[nodiscard]] bool is_cut() const noexcept {
     return cut_;
   }
@@ -97,7 +104,6 @@ private:
 
   bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
-  void await_bytes(std::size_t n);
   bool hand_to_broker(cafx::execution_context* context);
   bool reject();
   void close_now();
@@ -107,6 +113,7 @@ private:
   bool count_handshake(std::size_t wire_bytes);
   bool send_output();
   void pass_wire();
+  result<done> encode(std::span<const char> packets);
   bool distrust(const std::string& why);
 
   caf::io::network::default_multiplexer& loop_;
@@ -118,8 +125,7 @@ private:
   cafx::byte_buffer staging_; ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
   channel_ptr channel_;            ///< Null if the connection is not protected.
-  cafx::byte_buffer output_;       ///< Output of the broker that the channel has not encoded.
-  channel_bytes wire_;             ///< Bytes that the channel has encoded; empty between two calls.
+  cafx::byte_buffer output_;       ///< Output of the broker since its last flush.
   channel_bytes plain_;            ///< Bytes that the channel has decoded; empty between two calls.
   cafx::byte_buffer packet_;       ///< Decoded part of a packet.
   std::size_t unproved_bytes_ = 0; ///< Bytes received before the channel was open.
@@ -129,6 +135,11 @@ private:
   std::atomic<bool> cut_{false};
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;
+
+  std::mutex sending_; ///< Protects the next fields, and changes of the channel.
+  channel_bytes wire_; ///< Encoded bytes that neither the socket nor `stream_` has.
+  std::string objection_;
+  bool is_behind_ = false; ///< True if `stream_` may have unsent bytes, which must leave first.
 };
 
 using scribe_handle = caf::intrusive_ptr<scribe>;

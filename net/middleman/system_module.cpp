@@ -48,6 +48,26 @@ void connection_table::add(scribe* connection) {
 
 void connection_table::remove(scribe* connection) {
   std::erase(entries_, connection);
+  std::lock_guard guard{mutex_};
+  std::erase_if(nodes_, [=](const auto& each) { return each.second == connection; });
+}
+
+void connection_table::add_node(scribe* connection) {
+  std::lock_guard guard{mutex_};
+  nodes_.emplace_back(connection->peer(), connection);
+}
+
+scribe_handle connection_table::find_node(const caf::node_id& peer, const scribe* preferred) const {
+  std::lock_guard guard{mutex_};
+  scribe* found = nullptr;
+  for (const auto& [id, connection] : nodes_) {
+    if (connection->is_cut() || id != peer)
+      continue;
+    found = connection;
+    if (found == preferred)
+      break;
+  }
+  return scribe_handle{found};
 }
 
 bool connection_table::may_introduce(const caf::node_id& peer, const scribe* asking) const {

@@ -14,7 +14,7 @@ namespace {
 class relay : public detail::prompt_actor<caf::event_based_actor> {
 public:
   relay(caf::actor_config& config, std::vector<int>* seen, caf::actor next)
-    : prompt_actor{config, false},
+    : prompt_actor{config},
       seen_{seen},
       next_{std::move(next)} {}
 
@@ -71,7 +71,7 @@ CAF_TEST(a turn runs a chain of prompt actors but no actor of the application) {
   CAF_CHECK((seen == std::vector{1, 2, 3}));
 }
 
-CAF_TEST(a large round goes to the scheduler) {
+CAF_TEST(the rest of a large round goes to the scheduler) {
   std::vector<caf::actor> all(turn::jobs_max + 2);
   std::ranges::generate(all, [this] { return idle_relay(); });
   {
@@ -79,7 +79,7 @@ CAF_TEST(a large round goes to the scheduler) {
     for (const auto& each : all)
       caf::anon_send(each, 1);
   }
-  CAF_CHECK(seen.empty());
+  CAF_CHECK_EQUAL(seen.size(), turn::jobs_max);
   scheduler.settle();
   CAF_CHECK_EQUAL(seen.size(), all.size());
 }

@@ -36,7 +36,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp
                    net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp
                    net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
-                   net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/log.cpp
+                   net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/heard_names.cpp
+                   actors/common/log.cpp
                    tests/net/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)
 endif()

@@ -29,6 +29,11 @@ void* operator new(std::size_t n) {
   throw std::bad_alloc{};
 }
 
+void* operator new(std::size_t n, const std::nothrow_t&) noexcept {
+  largest = std::max(largest, n);
+  return std::malloc(n);
+}
+
 void operator delete(void* p) noexcept {
   std::free(p);
 }

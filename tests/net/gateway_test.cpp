@@ -237,4 +237,10 @@ CAF_TEST(the refusal of a frame in the name of another node has both names and t
   CAF_CHECK(!received(link));
 }
 
+CAF_TEST(the log names a node that is not a member yet) {
+  hello.sender = derive_node_id("newcomer");
+  hello.body = bytes{net::encode_introduction({"10.0.0.1", 4000}, {}, "newcomer")};
+  check_refused(hello, {"newcomer is not a member"});
+}
+
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -22,6 +22,9 @@ constexpr std::size_t spare_files_max = 4;
 /// Zeros that are written behind new data in a new file. The next syncs then change no metadata of the file system.
 constexpr std::uint64_t zeros_ahead = std::uint64_t{512} << 10;
 
+/// Larger batches get no zeros: a second write of each byte would cost more than the metadata.
+constexpr std::uint64_t small_batch_bytes = std::uint64_t{24} << 10;
+
 /// Size of the files, in segments, beyond twice the valid records before records of the oldest segment move.
 constexpr std::uint64_t unclean_segments_max = 4;
 
@@ -127,7 +130,8 @@ result<done> segment_store::commit(segment_batch& batch) {
 result<done> segment_store::write(segment_batch& batch, std::string head, std::uint64_t size) {
   static std::string zeros(zeros_ahead + segment_format::alignment, '\0'); // never changed
   auto end = active_->end + size;
-  auto written = end <= active_->written ? active_->written : std::min(active_->size, end + zeros_ahead);
+  auto ahead = size <= small_batch_bytes ? zeros_ahead : 0;
+  auto written = end <= active_->written ? active_->written : std::min(active_->size, end + ahead);
   auto unused = size - head.size() - batch.directory.size() - batch.records.size();
   iovec rest{zeros.data(), unused + (written > active_->written ? written - end : 0)};
   std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};

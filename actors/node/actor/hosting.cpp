@@ -64,7 +64,6 @@ partition_parts node_impl::parts_of(partition_id id, recovered_partition found, 
   parts.compaction = {config.compact_every_operations, config.compact_every_bytes, config.max_entries_per_compaction};
   parts.undecided_proposals_max = config.undecided_proposals_max;
   parts.undecided_bytes_max = config.undecided_bytes_max;
-  parts.has_threads = config.detached_wal_actors;
   parts.disk_stall_timeout = config.disk_stall_timeout;
   parts.machine_stall_timeout = config.machine_stall_timeout;
   parts.slow_commits = slow_commits_;

@@ -223,7 +223,8 @@ void partition_impl::deliver_restored(log_index at, restored_part part) {
   if (part.offset == 0)
     restored_bytes_ = 0;
   if (!parts_.machine.full)
-    return refuse_restored("it is not a full_state_machine");
+    return refuse_restored(
+      "it is not a full_state_machine: use the state machine that has made the backup, for example with --kv-path");
   if (part.offset != restored_bytes_)
     return refuse_restored("a part is missing");
   restored_bytes_ += part.data.size();

@@ -18,25 +18,32 @@ constexpr std::size_t refusals_max = 4096;
 } // namespace
 
 void partition_impl::deliver(std::vector<entry> committed) {
-  // A new leader accepts proposals after it has applied all inherited entries. Its tickets are then above theirs.
-  std::uint64_t weight = 0;
-  auto at = now();
-  for (const auto& next : committed) {
-    ticket_clock().observe(next.time, at);
-    weight += next.weight();
-  }
-  compaction_.committed(committed.size(), weight);
-  ahead_bytes_ = delivery_.waiting() > 0 ? ahead_bytes_ + weight : weight;
-  if (halt_ && ahead_bytes_ > kept_bytes_max)
-    delivery_.give_up(); // the entries remain in the log
-  undelivered_.insert(undelivered_.end(), std::make_move_iterator(committed.begin()),
-                      std::make_move_iterator(committed.end()));
+  if (!committed.empty())
+    take_committed(std::move(committed));
   if (!log_waits_.empty())
     serve_log_copies();
   if (undelivered_.empty())
     return;
   push_committed();
   after_delivery();
+}
+
+void partition_impl::take_committed(std::vector<entry> committed) {
+  // A new leader accepts proposals after it has applied all inherited entries. Its tickets are then above theirs.
+  std::uint64_t weight = 0;
+  auto at = now();
+  for (auto next = committed.rbegin(); next != committed.rend(); ++next) { // only the newest ticket changes the clock
+    ticket_clock().observe(next->time, at);
+    weight += next->weight();
+  }
+  compaction_.committed(committed.size(), weight);
+  ahead_bytes_ = delivery_.waiting() > 0 ? ahead_bytes_ + weight : weight;
+  if (halt_ && ahead_bytes_ > kept_bytes_max)
+    delivery_.give_up(); // the entries remain in the log
+  if (undelivered_.empty())
+    undelivered_ = std::move(committed);
+  else
+    std::ranges::move(committed, std::back_inserter(undelivered_));
 }
 
 /// False while an export waits: it needs the library's state and the state machine's state as of the same entry.

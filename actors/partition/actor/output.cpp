@@ -45,10 +45,11 @@ void partition_impl::flush(bool may_gather) {
 void partition_impl::carry_out(raft_output out) {
   write(out);
   send_messages(out.messages);
+  auto at = out.replies.empty() ? time_point{} : now();
   for (const auto& reply : out.replies) {
     auto waiting = callers_.take(reply.id);
     if (waiting.charge)
-      settle(*waiting.charge, reply.code);
+      settle(*waiting.charge, reply.code, at);
     answer(std::move(waiting.to), reply);
   }
   delivery_.forget_outcomes(settled()); // before new entries are applied: all callers up to here have their answers
@@ -73,8 +74,9 @@ void partition_impl::write(raft_output& out) {
   if (!out.needs_write())
     return;
   last_written_ = out.write;
-  disk_.began(out.write, now());
-  batcher_.wrote(now());
+  auto at = now();
+  disk_.began(out.write, at);
+  batcher_.wrote(at);
   // The hint covers only delivered entries, because a restart must deliver the others as new.
   auto delivered = std::min(out.commit, delivery_.handled());
   log_index hint;

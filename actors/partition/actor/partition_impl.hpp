@@ -24,6 +24,7 @@
 #include "actors/raft/disk_watch.hpp"
 #include "actors/raft/machine_watch.hpp"
 #include "actors/replicated/restored_part.hpp"
+#include "kommander/call.hpp"
 #include "kommander/detail/turn.hpp"
 
 namespace kommander {
@@ -200,20 +201,20 @@ private:
   void ask(const Machine& machine, Question question, OnAnswer on_answer, OnError on_error) {
     if (open_questions_++ == 0)
       machine_answered_at_ = now();
-    request(machine, caf::infinite, std::move(question))
-      .then(
-        [this, on_answer](const Answer& reply) mutable {
-          machine_answered();
-          on_answer(reply);
-        },
-        [this, on_error](const caf::error& reason) mutable {
-          machine_answered();
-          on_error(reason);
-        });
+    static_assert(cafx::accepts<Machine, Question>);
+    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(question)),
+                         [=, this](cafx::message_content* content, const caf::error& reason) mutable {
+                           machine_answered();
+                           if (content != nullptr && content->match_elements<Answer>())
+                             on_answer(content->get_as<Answer>(0));
+                           else
+                             on_error(content == nullptr ? reason : caf::make_error(caf::sec::unexpected_response));
+                         });
   }
 
   void machine_answered();
   void deliver(std::vector<entry> committed);
+  void take_committed(std::vector<entry> committed);
   void push_committed();
   [[nodiscard]] bool may_push() const noexcept;
   /// Reports the handled index to the core, and sends the next entries to the state machine.
@@ -410,7 +411,7 @@ private:
   propose_result result_of(const core_reply& reply);
   read_result read_result_of(const core_reply& reply, const read_promise& to) const;
   /// Returns the charge of an answered proposal, and measures its time.
-  void settle(const open_charge& charge, status code);
+  void settle(const open_charge& charge, status code, time_point at);
   void answer_all(status code, const std::string& reason);
   /// Stops this partition. The process and the other partitions continue (design rule 11).
   void fail(std::string reason);

@@ -14,7 +14,7 @@ constexpr std::size_t type_bytes_max = 255;
 constexpr std::size_t expired_tickets_max = 128;
 
 std::size_t weight_of(const std::string& type, const bytes& payload) {
-  return entry{{}, {}, {}, entry_kind::command, {}, payload}.weight() + type.size();
+  return entry{}.weight() + type.size() + payload.size();
 }
 
 } // namespace

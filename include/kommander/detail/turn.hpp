@@ -1,5 +1,5 @@
-/// Fewer changes of threads on the way of a proposal. A thread that wakes a link or a partition runs that actor
-/// itself, when its own work is done. Actors of the application always run on CAF's scheduler, because they may block.
+/// Fewer changes of threads on the way of a proposal. The network's thread and the log's writer run the links and
+/// partitions that they wake, when their own work is done. Actors of the application always run on CAF's scheduler, because they may block.
 #pragma once
 
 #include <array>
@@ -13,8 +13,8 @@ namespace kommander::detail {
 /// hold no lock then. Within another turn, it has no effect.
 class turn final : public cafx::job_sink {
 public:
-  /// Maximum number of actors that one turn runs. Larger rounds go to the scheduler, which has more threads.
-  static constexpr std::size_t jobs_max = 8;
+  /// Maximum number of actors that one turn runs. The scheduler runs the others.
+  static constexpr std::size_t jobs_max = 128;
 
   explicit turn(caf::actor_system& system) noexcept;
   turn(const turn&) = delete;
@@ -26,14 +26,11 @@ public:
   /// True if the turn may run actors of `system`. A process may have several systems.
   [[nodiscard]] bool serves(caf::actor_system& system) const noexcept;
 
-  /// Leaves all actors to the scheduler, because this thread has more work.
-  void give_up();
-
 private:
   void take_job(caf::resumable* job) override;
 
   cafx::execution_context* scheduler_;
-  std::array<caf::resumable*, jobs_max> jobs_{};
+  std::array<caf::resumable*, jobs_max> jobs_;
   std::size_t next_ = 0; ///< Position of the first job that has not run.
   std::size_t end_ = 0;
 };
@@ -42,28 +39,13 @@ private:
 template <class Base>
 class prompt_actor : public Base {
 public:
-  /// `begins_turns` false: the scheduler alone decides what runs next, as tests in virtual time need.
-  prompt_actor(caf::actor_config& config, bool begins_turns) : Base{config}, begins_turns_{begins_turns} {}
-
+  using Base::Base;
   using Base::enqueue;
 
   cafx::enqueue_result enqueue(caf::mailbox_element_ptr message, cafx::execution_context* from) override {
     auto* present = turn::current();
     return Base::enqueue(std::move(message), present != nullptr && present->serves(this->system()) ? present : from);
   }
-
-  caf::resumable::resume_result resume(cafx::execution_context* worker, std::size_t messages_max) override {
-    if (!begins_turns_)
-      return Base::resume(worker, messages_max);
-    turn woken{this->system()};
-    auto next = Base::resume(worker, messages_max);
-    if (next == caf::resumable::resume_later)
-      woken.give_up();
-    return next;
-  }
-
-private:
-  bool begins_turns_;
 };
 
 } // namespace kommander::detail

@@ -152,6 +152,14 @@ std::string save(caf::actor_system* system, Ts... values) {
   return out(values...) ? std::string{} : std::string{buffer.begin(), buffer.end()};
 }
 
+/// Appends a value in the same format. It must have one, without an actor system.
+template <class T>
+void append_saved(byte_buffer& to, T& value) {
+  caf::binary_serializer out{nullptr, to};
+  out.seek(to.size());
+  std::ignore = out(value);
+}
+
 /// Reverses `save`. Returns false if `from` does not begin with such values.
 template <class... Ts>
 bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) {

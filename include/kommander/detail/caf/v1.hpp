@@ -146,6 +146,11 @@ std::string save(caf::actor_system* system, Ts... values) {
   return {reinterpret_cast<const char*>(buffer.data()), buffer.size()};
 }
 
+template <class T>
+void append_saved(byte_buffer& to, T& value) {
+  std::ignore = caf::binary_serializer{to}.apply(value);
+}
+
 template <class... Ts>
 bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) {
   auto in = system != nullptr ? caf::binary_deserializer{*system, from.data(), from.size()}
