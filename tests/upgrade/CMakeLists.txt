@@ -27,6 +27,6 @@ target_link_libraries(kommander-server-next PRIVATE ${libraries})
 kommander_compile_as(kommander-server-next core COLD)
 target_link_options(kommander-server-next PRIVATE -Wl,--allow-multiple-definition)
 
-kommander_suite(upgrade SOURCES upgrade_test.cpp LINK process_harness kommander)
+kommander_suite(upgrade SOURCES upgrade_test.cpp LINK process_harness kommander READS_CHECKOUT)
 target_compile_definitions(test-upgrade PRIVATE KOMMANDER_NEXT_SERVER="$<TARGET_FILE:kommander-server-next>")
 add_dependencies(test-upgrade kommander-server-next)

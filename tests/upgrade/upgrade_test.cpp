@@ -1,5 +1,5 @@
-/// A cluster moves to the next release under load, one server after the other, and one of them returns to this release
-/// meanwhile.
+/// A stored cluster of format 1 moves to the next release under load, one server after the other. One of them returns to
+/// this release meanwhile.
 #define CAF_SUITE upgrade
 
 #include "kommander/kommander.hpp"
@@ -16,6 +16,18 @@ namespace {
 
 constexpr int cannot_run = 1;
 
+/// The archive has the logs of three stopped servers. Its partition 3 has three entries, and gets no load here.
+void start_golden_cluster(cluster& servers) {
+  for (std::size_t i = 0; i < servers.size(); ++i) {
+    std::filesystem::create_directories(servers.wal_path(i));
+    auto unpacked =
+      run_program(servers.scratch(), {"/bin/tar", "-xf", KOMMANDER_SOURCE_DIR "/tests/upgrade/golden/cluster-1.tar.xz",
+                                      "-C", servers.wal_path(i), "--strip-components=1", cluster::name_of(i)});
+    CAF_CHECK_EQUAL(unpacked.output, "");
+  }
+  servers.start_all();
+}
+
 /// Restarts a server with another program.
 void change_release(cluster& servers, client& user, std::size_t node, const std::string& program) {
   user.await_progress(100);
@@ -23,7 +35,7 @@ void change_release(cluster& servers, client& user, std::size_t node, const std:
   servers.program(node) = program;
   auto trial = servers.command_line(node);
   trial.emplace_back("--check");
-  CAF_CHECK(run_program(servers.scratch(), trial).says("This release reads all 3 partitions"));
+  CAF_CHECK(run_program(servers.scratch(), trial).says("This release reads all 4 partitions"));
   servers.start(node);
   user.await_ready(node);
 }
@@ -44,7 +56,11 @@ bool await_formats(client& user, const std::vector<int>& formats) {
 } // namespace
 
 CAF_TEST(servers move to the next release under load and one returns meanwhile) {
-  with_cluster({.partitions = 2, .arguments = {"--zone=next"}}, [](cluster& servers, client& user) {
+  try {
+    cluster servers{{.partitions = 2, .arguments = {"--zone=next"}}};
+    start_golden_cluster(servers);
+    client user{servers};
+    user.await_all_ready();
     const std::string next = KOMMANDER_NEXT_SERVER;
     auto present = servers.program(0);
     user.run();
@@ -74,5 +90,9 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     servers.start(2);
     user.await_ready(2);
     CAF_CHECK_EQUAL(user.verdict(), "");
-  });
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      CAF_CHECK((servers.applied(i, 3) == replica{{2, "one+0"}, {3, "two+0"}, {4, "three+0"}}));
+  } catch (const std::exception& why) {
+    CAF_ERROR(why.what());
+  }
 }
