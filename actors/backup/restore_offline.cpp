@@ -176,7 +176,9 @@ result<backup_report> restore_offline(const wal_factory& factory, const restore_
     return log.error();
   if (auto empty = check_empty(**log); !empty)
     return empty.error();
-  auto self = bind_node(**log, without_disk(request.node.id), std::nullopt);
+  node_directory names;
+  names.add_name(request.node.id, request.node.name);
+  auto self = bind_node(**log, without_disk(request.node.id), std::nullopt, names);
   if (!self)
     return self.error();
   map_restore founding;

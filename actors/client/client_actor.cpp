@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <random>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -383,10 +384,11 @@ private:
   }
 
   void carry_out(const client_send& order) {
+    auto forwards = hidden_leaders_.contains(order.partition); // otherwise the client learns the leader
     if (auto write = writes_.find(order.request); write != writes_.end()) {
       write->second.was_sent = true;
       propose message{order.partition, write->second.what.type, write->second.what.payloads};
-      message.forward = false; // so that the client learns the leaders
+      message.forward = forwards;
       message.key_hash = write->second.key_hash;
       message.client = order.session.client;
       message.sequence = order.session.sequence;
@@ -394,10 +396,12 @@ private:
     } else if (auto read = reads_.find(order.request); read != reads_.end()) {
       read_barrier message{order.partition, read->second.policy};
       message.key_hash = read->second.key_hash;
+      if (forwards && message.policy == read_policy::leader)
+        message.policy = read_policy::follower; // it is linearizable too
       ask(order, message, reads_);
     } else if (auto asked = queries_.find(order.request); asked != queries_.end()) {
       query message{order.partition, asked->second.what.payload, asked->second.what.policy};
-      message.forward = false;
+      message.forward = forwards;
       message.key_hash = asked->second.key_hash;
       ask(order, std::move(message), queries_);
     }
@@ -422,6 +426,10 @@ private:
   }
 
   void on_answer(const client_send& order, const node_verdict& verdict) {
+    if (verdict.leader && !nodes_.contains(verdict.leader))
+      hidden_leaders_.insert(order.partition);
+    else
+      hidden_leaders_.erase(order.partition);
     core_.tick(now());
     core_.answered(order.request, order.attempt, verdict);
     go_on();
@@ -489,6 +497,7 @@ private:
   std::map<request_number, open_write> writes_;
   std::map<request_number, open_read> reads_;
   std::map<request_number, asked_query> queries_;
+  std::set<partition_id> hidden_leaders_; ///< Partitions with a leader that has no known client port.
   bool ticks_ = false;
 };
 

@@ -45,6 +45,7 @@ struct forwarded {
   std::uint64_t attempt = 0;
   bool is_sent = false;                    ///< True while an attempt has no answer.
   bool is_unknown = false;                 ///< True if an earlier attempt may have had an effect.
+  bool is_late = false;                    ///< True if its time is over.
   time_point sent_at{};                    ///< Time of the last attempt.
   std::optional<own_number> own_session{}; ///< Unset: the proposal has none, or one of its caller.
   std::optional<time_point> again{};       ///< Time of the next attempt.
@@ -97,6 +98,17 @@ status code_of(const application_answer& answer) {
   return std::get<query_result>(answer).code;
 }
 
+/// Returns what delays the requests of a partition, for the end of an error.
+std::string cause_of_delay(const partition_status& replica) {
+  if (replica.applied < replica.commit)
+    return "; the state machine of this node has not applied entry " + to_string(replica.applied + 1);
+  if (!replica.leader.id)
+    return "; it has no known leader";
+  if (replica.commit < replica.last)
+    return "; no majority has confirmed entry " + to_string(replica.commit + 1);
+  return "; all its entries are applied here, so the request waits for another node or for a state machine";
+}
+
 class forwarder_impl final : public forwarder_actor::base {
 public:
   forwarder_impl(caf::actor_config& config, forwarder_parts parts)
@@ -138,6 +150,10 @@ private:
     using answer = application_answer_to<Request>;
     application_request what{std::move(request)};
     auto& content = std::get<Request>(what);
+    if (content.timeout.count() < 0)
+      return refusal_of(content, status::invalid_argument, {},
+                        "timeout is " + std::to_string(content.timeout.count())
+                          + " ms, but must not be negative; use 0 for the default");
     auto cost = cost_of_request(what);
     if (open_.size() >= parts_.open_max || !share_->try_take(cost))
       return refusal_of(content, status::proposal_queue_full, {},
@@ -233,7 +249,8 @@ private:
   void on_leader_moved(partition_id partition) {
     std::vector<std::uint64_t> lost;
     for (const auto& [number, open] : open_)
-      if (partition_in(open.what) == partition && is_repeatable(open.what) && (open.is_sent || open.again))
+      if (partition_in(open.what) == partition && !open.is_late && is_repeatable(open.what)
+          && (open.is_sent || open.again))
         lost.push_back(number);
     for (auto number : lost)
       open_.at(number).is_sent ? send_again(number) : send_to_leader(number);
@@ -251,7 +268,7 @@ private:
     open.is_sent = false;
     if (open.own_session && reply.code == status::session_expired && !open.is_unknown)
       forget_number(open); // the partition does not know the session, and has not applied the proposal
-    else if (!may_repeat(open, reply))
+    else if (!may_repeat(open, reply) && !(was_here && is_broken_here(open, reply)))
       return finish(number, std::move(reply));
     open.is_unknown = open.is_unknown || is_uncertain(reply.code);
     open.last = std::move(reply);
@@ -259,6 +276,13 @@ private:
       send_to_leader(number);
     else
       open.again = now() + attempt_pause;
+  }
+
+  /// True if the replica on this node cannot answer a query, but its leader on another node may.
+  static bool is_broken_here(const forwarded& open, const forwarded_reply& reply) {
+    const auto& question = std::get<query>(open.what);
+    auto has_read = reply.answer && std::get<query_result>(*reply.answer).index;
+    return reply.code == status::errored && !has_read && question.forward && question.policy != read_policy::local;
   }
 
   void forget_number(forwarded& open) {
@@ -308,6 +332,7 @@ private:
   void refuse(std::uint64_t number, status code, std::string reason, node_id leader = {}) {
     auto ended = close(number, code);
     settle(ended, code, reason);
+    parts_.counters->unanswered_forwards.add();
     auto refuse_kind = [&]<class Request>(const Request& what) {
       using answer = application_answer_to<Request>;
       std::get<caf::typed_response_promise<answer>>(ended.promise)
@@ -355,7 +380,7 @@ private:
       else if (open.is_sent && is_repeatable(open.what) && now() - open.sent_at >= parts_.attempt_timeout)
         silent.push_back(number);
     for (auto number : late)
-      expire(number);
+      explain_delay(number);
     for (auto number : due)
       send_to_leader(number);
     for (auto number : silent)
@@ -364,7 +389,23 @@ private:
       wake();
   }
 
-  void expire(std::uint64_t number) {
+  /// Asks the replica on this node for the cause before a request expires, until the next tick at most.
+  void explain_delay(std::uint64_t number) {
+    auto& open = open_.at(number);
+    auto partition = partition_in(open.what);
+    auto here = parts_.routes->find(partition);
+    if (!here || std::exchange(open.is_late, true))
+      return expire(number, {});
+    request(here, caf::infinite, get_partition_status{partition})
+      .then(
+        [=, this](const partition_status& replica) {
+          if (open_.contains(number))
+            expire(number, cause_of_delay(replica));
+        },
+        [](const caf::error&) {});
+  }
+
+  void expire(std::uint64_t number, const std::string& cause) {
     auto& open = open_.at(number);
     auto missing = parts_.links->silent_text();
     if (!open.is_sent && !open.is_unknown) {
@@ -375,7 +416,7 @@ private:
     auto outcome = std::holds_alternative<query>(open.what) ? "repeat the query" : "the outcome is unknown";
     refuse(number, status::proposal_timeout,
            "partition " + to_string(partition_in(open.what)) + " has not answered within "
-             + std::to_string(open.patience.count()) + " ms" + missing + "; " + outcome);
+             + std::to_string(open.patience.count()) + " ms" + cause + missing + "; " + outcome);
   }
 
   void wake() {

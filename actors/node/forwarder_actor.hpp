@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "actors/common/node_budget.hpp"
+#include "actors/common/node_counters.hpp"
 #include "actors/coordinator/node_caller_actor.hpp"
 #include "actors/partition/partition_routes.hpp"
 #include "actors/peers/node_directory.hpp"
@@ -30,8 +31,9 @@ using forwarder_actor = cafx::extended<log_actor, void(forwarder_tick), void(lea
 struct forwarder_parts {
   node_caller_actor caller;
   std::shared_ptr<const node_directory> links;
-  std::shared_ptr<const partition_routes> routes;  ///< Partitions of this node.
-  std::shared_ptr<node_budget> budget;             ///< Budget of the node for unanswered proposals.
+  std::shared_ptr<const partition_routes> routes; ///< Partitions of this node.
+  std::shared_ptr<node_budget> budget;            ///< Budget of the node for unanswered proposals.
+  std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
   std::chrono::milliseconds timeout{10'500};       ///< For requests without a timeout of their own.
   std::chrono::milliseconds attempt_timeout{4000}; ///< Time after which an attempt without an answer is repeated.
   std::uint64_t seed = 1;                          ///< Seed of the session ids. It must be random.

@@ -12,11 +12,14 @@ namespace {
 constexpr metric_info metrics[] = {
   {"kommander_proposals_total", "counter",
    "Entries proposed to the partitions that this node leads, by `outcome`: applied, not_applied or unknown. Many "
-   "not_applied: the limits of the "
-   "queues are reached, or callers use wrong arguments."},
+   "not_applied: the limits of the queues are reached, or callers use wrong arguments."},
+  {"kommander_unanswered_forwards_total", "counter",
+   "Requests at this node that no leader has answered in time. Rising: look for partitions without a leader."},
   {"kommander_commit_seconds", "histogram",
    "Time from a proposal to its answer. High: look at the next ones, and at the lag of the followers."},
-  {"kommander_apply_seconds", "histogram", "Time in the state machine for one message with entries."},
+  {"kommander_apply_seconds", "histogram",
+   "Time in the state machine for one message with entries. High: profile the state machine, or give each partition "
+   "its own."},
   {"kommander_wal_write_seconds", "histogram",
    "Time of one group write to the log with its sync. High: the disk is too slow or too busy."},
   {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
@@ -27,7 +30,9 @@ constexpr metric_info metrics[] = {
   {"kommander_wal_failed_writes_total", "counter", "Failed group writes. More than 0: look at the log of the node."},
   {"kommander_elections_total", "counter",
    "Campaigns of this node, because it heard no leader. Often: the network or the processors are overloaded."},
-  {"kommander_leader_changes_total", "counter", "New leaders that this node has learned, over all partitions."},
+  {"kommander_leader_changes_total", "counter",
+   "New leaders that this node has learned, over all partitions. Rising: look at the elections, and for nodes that "
+   "restart."},
   {"kommander_missed_pings_total", "counter",
    "Pings of the failure detector without an answer. Rising: a member is down or overloaded, or the network loses "
    "packets."},
@@ -40,23 +45,35 @@ constexpr metric_info metrics[] = {
   {"kommander_refused_connections_total", "counter",
    "Refused connections of nodes and clients, by `reason`: authentication, full, malformed, throttled or timeout. "
    "Rising: check certificates, secrets and the number of clients."},
-  {"kommander_snapshots_sent_total", "counter", "Snapshots that this node began to send."},
-  {"kommander_snapshots_installed_total", "counter", "Snapshots that this node has installed."},
+  {"kommander_snapshots_sent_total", "counter",
+   "Snapshots that this node began to send. Rising: a follower is often far behind; look at its disk and network."},
+  {"kommander_snapshots_installed_total", "counter",
+   "Snapshots that this node has installed. Rising: this node is too slow for the load, or restarts."},
   {"kommander_partitions", "gauge",
    "Partitions on this node, by `state`: leading, following, leaderless, failed or sleeping. Leaderless ones accept no "
    "writes: a majority of their replicas is down or out of reach."},
-  {"kommander_queue_entries", "gauge", "Entries that wait on this node, by `queue`: proposals or wal."},
+  {"kommander_queue_entries", "gauge",
+   "Entries that wait on this node, by `queue`: proposals or wal. High: the disk or a majority is too slow; add "
+   "partitions or slow the clients down."},
   {"kommander_queue_bytes", "gauge", "The same in bytes."},
   {"kommander_follower_lag_entries", "gauge",
-   "Largest number of entries that a follower lacks, over the partitions that this node leads, by `peer`."},
-  {"kommander_members", "gauge", "Members of the cluster, by `state`: all or dead, as this node sees them."},
-  {"kommander_link_connected", "gauge", "1 if this node is connected to `peer`."},
-  {"kommander_link_sent_bytes_total", "counter", "Bytes of messages sent to `peer`."},
+   "Largest number of entries that a follower lacks, over the partitions that this node leads, by `peer`. High: look "
+   "at the disk and the network of that follower."},
+  {"kommander_members", "gauge",
+   "Members of the cluster, by `state`: all or dead, as this node sees them. Start dead members again, or remove "
+   "them."},
+  {"kommander_link_connected", "gauge",
+   "1 if this node is connected to `peer`. 0: look at that node and at the firewalls."},
+  {"kommander_link_sent_bytes_total", "counter",
+   "Bytes of messages sent to `peer`. Near the speed of the network: use smaller entries, or more nodes with placed "
+   "replicas."},
   {"kommander_link_received_bytes_total", "counter", "Bytes of messages received from `peer`."},
   {"kommander_link_connects_total", "counter", "Connections to `peer`. Rising: the network loses them."},
   {"kommander_link_refused_frames_total", "counter",
    "Frames of `peer` that this node refused. Rising: look at the log of the node for the reason."},
-  {"kommander_link_dropped_messages_total", "counter", "Messages to `peer` that found no connection or no room."},
+  {"kommander_link_dropped_messages_total", "counter",
+   "Messages to `peer` that found no connection or no room. Rising while connected: the network or the peer is too "
+   "slow."},
 };
 
 /// Appends samples, each metric after its description.
@@ -121,6 +138,8 @@ std::string_view state_of(const partition_status& partition) {
 void write_partitions(sample_writer& out, const metric_sources& from) {
   std::map<std::string_view, std::uint64_t> states{{"leading", 0}, {"following", 0}, {"leaderless", 0}, {"failed", 0}};
   std::map<std::string, std::uint64_t> lags;
+  for (const auto& peer : from.peers)
+    lags[peer] = 0; // the followers of sleeping partitions lack nothing
   for (const auto& partition : from.status.partitions) {
     ++states[state_of(partition)];
     for (const auto& peer : partition.peers) {
@@ -172,6 +191,7 @@ std::string metrics_text(const metric_sources& from) {
   out.add(counters.proposals[0].value(), label("outcome", "applied"));
   out.add(counters.proposals[1].value(), label("outcome", "not_applied"));
   out.add(counters.proposals[2].value(), label("outcome", "unknown"));
+  out.one("kommander_unanswered_forwards_total", counters.unanswered_forwards.value());
   out.histogram("kommander_commit_seconds", counters.commits);
   out.histogram("kommander_apply_seconds", counters.applies);
   out.histogram("kommander_wal_write_seconds", from.writers.times);

@@ -267,6 +267,7 @@ void node_impl::start_caller() {
   forwards.links = parts_.links;
   forwards.routes = parts_.routes;
   forwards.budget = queued_;
+  forwards.counters = counters_;
   forwards.timeout = config.proposal_timeout + call_slack / 2;
   forwards.attempt_timeout = config.start_election_timeout;
   forwards.seed = parts_.identity->card().start_values.front() ^ parts_.self.id.value();

@@ -194,7 +194,7 @@ void restore(const options& line) {
   auto report = restore_offline(log, {line.folder, first});
   if (!report) {
     fs::remove_all(unfinished);
-    throw ending{exit_status_of(report.error().code), report.error().message};
+    throw ending{exit_status::refused, report.error().message};
   }
   fs::remove(path);
   fs::rename(unfinished, path);

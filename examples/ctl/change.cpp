@@ -51,6 +51,8 @@ change_result change(session& cluster, const options& line, const std::string& w
   if (!accepted)
     check(what, accepted.error());
   auto result = *accepted;
+  if (result.code == status::snapshot_required)
+    result.reason += " (--application-moves-data). kommander-server moves data with --kv-path";
   check(what, {result.code, result.reason});
   if (result.operation && result.phase != operation_phase::done)
     result = after_acceptance(what, [&] { return follow(cluster, what, result, line.timeout); });
@@ -121,6 +123,8 @@ void merge(const options& line) {
 void remove(const options& line) {
   session cluster{line.where};
   partition_id id{*line.partition};
+  if (!id)
+    throw ending{exit_status::refused, "partition 0 has the partition map and the members, so it cannot be removed"};
   change_partitions request = remove_partition(id, line.allow_unowned_keys);
   if (line.force) {
     const auto seen = look_at(cluster);
@@ -207,7 +211,9 @@ void replicate(const options& line) {
       std::this_thread::sleep_for(pause_between_looks);
     }
   });
-  report_change(line, accepted, "The new number of replicas is in force.");
+  auto voters = cluster.members().roster.in_role(member_role::voter).size();
+  auto limit = line.factor > voters ? " Until more nodes join, there are only " + counted(voters, "replica") + "." : "";
+  report_change(line, accepted, "The new number of replicas is in force." + limit);
 }
 
 } // namespace ctl

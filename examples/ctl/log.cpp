@@ -21,7 +21,14 @@ template <class Request>
 void send_to_log(const options& line, const std::string& what, const std::string& done, Request request) {
   session cluster{line.where};
   request.timeout = line.timeout;
-  auto answer = cluster.ask(cluster.any_node(), request, line.timeout + patience);
+  auto asked =
+    std::async(std::launch::async, [&] { return cluster.ask(cluster.any_node(), request, line.timeout + patience); });
+  progress news;
+  if (asked.wait_for(patience) != std::future_status::ready)
+    news.show(what + ": waiting up to " + std::to_string(line.timeout.count())
+              + " s. kommanderctl status shows the cause");
+  auto answer = asked.get();
+  news.end();
   if (!answer)
     check(what, answer.error());
   check(what, {answer->code, answer->reason});

@@ -123,6 +123,8 @@ void drain(const options& line) {
       news.show(name + ": " + std::to_string(total - led.size()) + " of " + counted(total, "leader")
                 + " transferred, now partition " + to_string(partition));
       auto answer = transfer_once(cluster, partition, member.id, {});
+      if (answer.code == status::insufficient_voters || answer.code == status::member_not_found)
+        check("drain of " + name, {answer.code, answer.reason});
       if (answer.code != status::success && answer.code != status::node_is_not_leader)
         reason = "partition " + to_string(partition) + ": " + answer.reason;
       if (steady_clock::now() > end)
@@ -173,7 +175,7 @@ void remove_node(const options& line) {
                                 "Remove it from the cluster?");
   auto timeout = std::chrono::duration_cast<milliseconds>(line.timeout);
   progress news;
-  news.show(name + (node ? " leaves the cluster" : " is removed") + ": its replicas move to other nodes");
+  news.show("removal of " + name + ": waiting until other nodes have its replicas");
   auto answer =
     node ? cluster.ask(*node, leave_cluster(timeout), timeout + patience) : remove_dead(cluster, member.id, timeout);
   news.end();

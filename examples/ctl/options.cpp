@@ -349,7 +349,7 @@ void apply(const raw_options& raw, options& out) {
   for (const auto& text : raw.members) {
     auto member = parse_member(text);
     if (!member)
-      refuse("--members: " + member.error().message);
+      refuse(member.error().message);
     out.members.push_back(*member);
   }
   if (!raw.survivor.empty()) {

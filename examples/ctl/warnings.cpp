@@ -183,8 +183,17 @@ void add_links(const survey& seen, std::vector<warning>& out) {
   std::set<std::pair<node_id, node_id>> pairs;
   for (const auto& node : seen.nodes)
     for (auto peer : node.status.disconnected)
-      if (const auto* other = seen.find(peer); other != nullptr && other->state == health::up)
-        pairs.emplace(std::min(node.member.id, peer), std::max(node.member.id, peer));
+      if (const auto* other = seen.find(peer); other != nullptr && other->state == health::up) {
+        const auto& known = other->status.members;
+        if (known.empty() || std::ranges::count(known, node.member.id, &node_info::id) > 0)
+          pairs.emplace(std::min(node.member.id, peer), std::max(node.member.id, peer));
+        else
+          out.push_back({true,
+                         seen.name_of(node.member.id) + " is not a member for " + seen.name_of(peer) + ".",
+                         "If the cluster was recovered without it, start it with an empty folder. Otherwise check the "
+                         "network between them.",
+                         {}});
+      }
   for (auto [one, other] : pairs)
     out.push_back(
       {true,
@@ -233,13 +242,14 @@ void add_failures(const survey& seen, std::vector<warning>& out) {
   for (const auto& node : seen.nodes) {
     std::map<std::string, ids> failed;
     for (const auto& partition : node.status.partitions)
-      if (!partition.failure.empty())
-        failed[partition.failure].push_back(partition.partition);
+      if (auto own = "partition " + to_string(partition.partition) + ": "; !partition.failure.empty())
+        failed[partition.failure.substr(partition.failure.starts_with(own) ? own.size() : 0)].push_back(
+          partition.partition);
     for (const auto& [reason, partitions] : failed)
       out.push_back({true,
                      capital(partitions_text(partitions)) + (partitions.size() == 1 ? " has" : " have") + " stopped on "
                        + seen.name_of(node.member.id) + ": " + reason,
-                     "Correct the cause, and start the node again. The other nodes continue.", partitions});
+                     "Correct the cause, and start the node again.", partitions});
   }
 }
 
@@ -262,8 +272,8 @@ void add_lag(const survey& seen, std::vector<warning>& out) {
 std::vector<warning> warnings_of(const survey& seen) {
   std::vector<warning> result;
   auto named = add_lost_majorities(seen, result);
-  add_missing_leaders(seen, result);
   add_failures(seen, result);
+  add_missing_leaders(seen, result);
   add_replicas(seen, result);
   add_members(seen, named, result);
   add_links(seen, result);

@@ -81,7 +81,7 @@ void apply_members(const CLI::App& app, const command_line& line, options& out) 
       out.raft.host = node.address.host;
     if (!out.join && node.id == self && !has_port)
       out.raft.port = node.address.port;
-    out.names.emplace(node.id, name);
+    out.names.emplace(node.id, name == to_string(node.id) ? "node-" + name : name);
     out.members.push_back(node);
   }
   if (!out.join && !out.names.contains(self))
@@ -166,6 +166,8 @@ std::variant<options, early_end> parse(int argc, char** argv) {
     apply_members(app, line, out);
     apply_discovery(app, line, out);
     check(out);
+    if (!out.wal_path.empty())
+      out.raft.data_dir = out.wal_path; // only for the list of settings
   } catch (const CLI::CallForHelp&) {
     return early_end{0, short_help(app)};
   } catch (const CLI::CallForAllHelp&) {

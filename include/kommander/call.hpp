@@ -61,6 +61,10 @@ proposal_outcome outcome(const caf::error& why) noexcept;
 /// A batch has failed if none of its entries has succeeded. The outcome is then unknown if that of any entry is.
 failure failure_of(const propose_batch_result& batch);
 
+inline failure failure_of(const partition_status& replica) {
+  return {replica.code, replica.failure};
+}
+
 /// Returns the status and the reason of a result. Results without a status are successful.
 template <class Result>
 failure failure_of(const Result& from) {

@@ -401,6 +401,7 @@ struct partition_status {
   bool quarantined = false;       ///< True if the log may lack acknowledged entries. The replica then does not vote.
   std::vector<peer_status> peers; ///< State of the peers; only on the leader.
   std::string failure;            ///< Reason why the partition or its state machine has stopped; empty: both work.
+  status code = status::success;  ///< Another status: this node has no such replica, and `failure` has the reason.
 };
 
 struct node_status {

@@ -58,8 +58,9 @@ std::optional<problem> refuse_request(const httplib::Request& request, http_righ
                        : "the request needs the token of this port: send Authorization: Bearer and the token",
                      401);
   if (needed == http_right::administration && rules.rights != client_rights::administration)
-    return bad_input(
-      "this node refuses changes of the cluster: security.clients (option client-rights) is propose_and_read", 403);
+    return bad_input("this request needs the rights of an administrator, but security.clients (option client-rights) "
+                     "is propose_and_read",
+                     403);
   return std::nullopt;
 }
 

@@ -185,9 +185,11 @@ std::string list_of(const std::vector<partition_id>& ids) {
   return ids.size() > listed_max ? result + " and " + std::to_string(ids.size() - listed_max) + " others" : result;
 }
 
-/// True if a process runs at the address of a dead member. The member is its former disk then.
+/// True if a process runs at the address of a dead or suspected member. The member is its former disk then.
 bool has_other_disk(const cluster_facts& facts, node_id member) {
-  return std::ranges::count(facts.members.dead, member) > 0 && std::ranges::count(facts.here.disconnected, member) == 0;
+  auto is_lost =
+    std::ranges::count(facts.members.dead, member) + std::ranges::count(facts.members.suspects, member) > 0;
+  return is_lost && is_missing(facts, member) && std::ranges::count(facts.here.disconnected, member) == 0;
 }
 
 /// `is_stopped`: true if a partition has no leader. An empty folder would be a wrong remedy then.
@@ -197,12 +199,13 @@ void warn_of_members(const cluster_facts& facts, const json& members, bool is_st
     if (member["maintenance"])
       continue; // it may be down
     if (has_other_disk(facts, node_id{member["id"].get<std::uint64_t>()}))
-      out.push_back(
-        warning("Member " + name + " is connected but does not vote, probably because its disk is empty.",
-                "Keep it running. It returns by itself when a majority of the voters runs with their disks."));
+      out.push_back(warning("Member " + name + " is connected but does not answer: its disk is empty, or it hangs.",
+                            "Keep it running. With an empty disk, it returns by itself when a majority of the voters "
+                            "runs with their disks."));
     else if (member["health"] == "dead")
-      out.push_back(warning("Member " + name + " is dead.",
-                            "Start it again at " + member["address"].get<std::string>()
+      out.push_back(warning("Member " + name + " is down, or the network to it is.",
+                            "If it runs, check the network and the firewalls to " + member["address"].get<std::string>()
+                              + ". Otherwise start it again"
                               + (is_stopped ? "." : ". If its disk is lost, start it with an empty folder.")));
     else if (member["health"] != "alive")
       out.push_back(warning("Member " + name + " does not answer.",
@@ -242,16 +245,16 @@ void warn_of_leaders(const cluster_facts& facts, const partition_table& partitio
     warning(list_of(ids) + (ids.size() == 1 ? " accepts" : " accept") + " no writes, because there is no leader.",
             silent.empty() ? "An election takes a few seconds. If this continues, look at the logs of the "
                              "nodes. If a majority of the disks is lost, see kommanderctl recover --help."
-                           : "A majority of the replicas must run. Start these members again: " + silent
-                               + ". If a majority is lost for good, see kommanderctl recover --help.",
+                           : "A majority of the replicas must run and reach each other. Start these members again, or "
+                             "repair the network to them: "
+                               + silent + ". If a majority is lost for good, see kommanderctl recover --help.",
             ids.front()));
 }
 
 void warn_of_replica(const std::string& name, const partition_status& replica, json& out) {
   auto where = "Partition " + to_string(replica.partition) + " on " + name;
   if (!replica.failure.empty())
-    out.push_back(warning(where + " has stopped: " + replica.failure,
-                          "Correct the cause and start " + name + " again. Other replicas continue.",
+    out.push_back(warning(where + " has stopped: " + replica.failure, "Correct the cause and start " + name + " again.",
                           replica.partition));
   if (replica.quarantined)
     out.push_back(warning(where + " may lack acknowledged entries, so it does not vote.",

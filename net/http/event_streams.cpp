@@ -59,8 +59,9 @@ event_listener::behavior_type write_events(event_listener::pointer self, const s
       tell("disk_stalled", {{"partition", x.partition.value()}, {"duration_ms", x.duration.count()}});
     },
     [=](const partition_map_changed& x) {
+      auto removed = std::ranges::count(x.map->partitions, partition_state::removed, &partition_info::state);
       tell("partition_map_changed", {{"version", x.map->version.value()},
-                                     {"partitions", x.map->partitions.size()},
+                                     {"partitions", std::ssize(x.map->partitions) - removed},
                                      {"members", x.map->roster.members.size()}});
     },
     [=](const join_progress& x) {

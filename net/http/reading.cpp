@@ -128,7 +128,7 @@ http_answer show_operations(const http_services& services, const http_question&)
 http_answer show_settings(const http_services& services, const http_question&) {
   json result;
   for (const auto& [name, value] : services.node.ask(get_settings{}).settings)
-    result[name] = value;
+    result[name] = value.size() >= 2 && value.starts_with('"') ? value.substr(1, value.size() - 2) : value;
   return with_json(result);
 }
 
@@ -230,6 +230,9 @@ std::map<partition_id, std::string> readiness::look(const node_access& node) {
   known_.clear();
   for (const auto& partition : node.ask(get_status{}, 5s).partitions)
     known_.emplace(partition.partition, obstacle_of(partition));
+  if (known_.empty())
+    known_.emplace(system_partition,
+                   "has not started: this node waits for the other first members, which its log names");
   next_look_ = now + 500ms;
   return known_;
 }

@@ -337,3 +337,15 @@ CAF_TEST(invalid settings are refused by name) {
   x.reconnect_delay = 0ms;
   refused(x, "reconnect_delay");
 }
+
+CAF_TEST(a client reaches a leader without a client port through another node) {
+  client_of_cluster all{{.seed = 3, .partitions = 1, .adjust = {}}};
+  client_config config;
+  config.nodes = {all.node(all.x.nodes->leader_of(p1) % 3 + 1)};
+  caf::anon_send_exit(all.client, caf::exit_reason::user_shutdown);
+  all.client = *spawn_client(*all.x.nodes->system, config);
+  for (const auto* word : {"a", "b"})
+    CAF_CHECK_EQUAL(all.write(key_of(1), word).result.code, status::success);
+  all.x.check();
+  CAF_CHECK_EQUAL(all.times(key_of(1), "a"), 1u);
+}

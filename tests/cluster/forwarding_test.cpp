@@ -1,6 +1,7 @@
 /// Any node takes any request of an application, and passes it on to the leader.
 #define CAF_SUITE cluster_forwarding
 
+#include "kommander/testing/memory_wal_faults.hpp"
 #include "tests/cluster/word_list.hpp"
 
 #include <map>
@@ -207,4 +208,27 @@ CAF_TEST(errors name a removed member) {
   auto gone = nodes.call(1, get_status{.node = node_id{3}});
   CAF_REQUIRE(!gone);
   CAF_CHECK(gone.error().message.starts_with("there is no status of " + nodes.config_of(3).node_name + ":"));
+}
+
+CAF_TEST(a negative timeout and the status of an unknown partition are errors) {
+  word_cluster x;
+  propose impatient{p, "a", "x"};
+  impatient.timeout = -1ms;
+  for (std::size_t i = 1; i <= 3; ++i)
+    CAF_CHECK(x.get<propose_result>(i, impatient).code == status::invalid_argument);
+  auto unknown = x.call(1, get_partition_status{partition_id{99}});
+  CAF_REQUIRE(!unknown.ok());
+  CAF_CHECK(unknown.error().code == status::unknown_partition);
+}
+
+CAF_TEST(a node with a failed replica passes queries on) {
+  std::map<std::size_t, std::shared_ptr<memory_wal_store>> disks;
+  testing::cluster_options options;
+  options.log = [&](std::size_t number) { return memory_wal(disks[number] = make_memory_wal_store()); };
+  word_cluster x{options};
+  auto broken = x.follower();
+  fail_writes(*disks.at(broken), 0, "the disk is broken");
+  CAF_CHECK(x.call(x.leader_of(p), propose{p, "a", "x"}).ok());
+  x.wait_until([&] { return !x.call(broken, get_partition_status{p})->failure.empty(); }, "the replica fails");
+  CAF_CHECK_EQUAL(words_of(x, broken, "a"), "x ");
 }

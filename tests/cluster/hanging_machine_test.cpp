@@ -129,3 +129,14 @@ CAF_TEST(a single node with a hanging state machine still leads) {
   CAF_CHECK(cluster.propose(1, p, "after").code == status::success);
   CAF_CHECK(cluster.status_of(1).term == term);
 }
+
+CAF_TEST(the timeout of a request names the hanging state machine) {
+  gated_cluster cluster;
+  auto hanging = cluster.leader_of(p);
+  cluster.gates->closed = {hanging};
+  kommander::propose request{p, "test", "during"};
+  request.timeout = 1s;
+  auto answer = cluster.call(hanging, request);
+  CAF_REQUIRE(!answer.ok());
+  CAF_CHECK_NOT_EQUAL(answer.error().message.find("the state machine of this node has not applied"), std::string::npos);
+}

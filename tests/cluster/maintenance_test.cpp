@@ -154,3 +154,12 @@ CAF_TEST(the preferred node leads and gets its leaders back after its maintenanc
   x.end_writers();
   x.check();
 }
+
+CAF_TEST(a transfer without a target is refused if all other voters are in maintenance) {
+  keyed_cluster x{{.seed = 5, .partitions = partitions}};
+  for (auto node : {node_id{2}, node_id{3}})
+    CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node)).code, status::success);
+  auto refused = x.nodes->call(1, transfer_leadership{partition_id{1}, {}});
+  CAF_REQUIRE(!refused.ok());
+  CAF_CHECK_EQUAL(refused.error().code, status::insufficient_voters);
+}

@@ -7,6 +7,18 @@
 
 namespace kommander {
 
+namespace {
+
+bool others_are_in_maintenance(const partition_map& map, partition_id id, node_id self) {
+  const auto* partition = map.find(id);
+  auto is_placed = partition != nullptr && partition->placement.is_placed();
+  auto others = is_placed ? partition->placement.replicas : map.roster.in_role(member_role::voter);
+  std::erase(others, self);
+  return !others.empty() && std::ranges::includes(map.roster.in_maintenance(), others);
+}
+
+} // namespace
+
 caf::result<leader_result> node_impl::on_wait_for_leader(const wait_for_leader& query) {
   if (phase_ != node_phase::running)
     return leader_result{status::stopping, {}, {}, "this node is stopping"};
@@ -47,6 +59,11 @@ caf::result<operation_result> node_impl::on_transfer(const transfer_leadership& 
   const auto* known = leadership_.find(transfer.partition);
   auto is_led_elsewhere = known != nullptr ? known->leader != parts_.self.id // or the leader is not known yet
                                            : placed_elsewhere(transfer.partition) != nullptr;
+  if (!transfer.target && hosting_.map()
+      && others_are_in_maintenance(*hosting_.map(), transfer.partition, parts_.self.id))
+    return operation_result{status::insufficient_voters, "all other voters of partition "
+                                                           + to_string(transfer.partition)
+                                                           + " are in maintenance: end it on one of them first"};
   if (!transfer.target || !is_led_elsewhere || phase_ != node_phase::running)
     return pass_on(transfer);
   auto promise = make_response_promise<operation_promise>();

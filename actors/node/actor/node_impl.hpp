@@ -129,7 +129,7 @@ private:
     if (known == nullptr)
       return absence(request.partition).code != status::unknown_partition;
     auto leads = known->leader == parts_.self.id && known->ready && !known->hands_over;
-    return !leads || request.timeout.count() > 0;
+    return !leads || request.timeout.count() != 0;
   }
 
   /// Passes a decision or a checkpoint to its partition.

@@ -172,9 +172,12 @@ partition_status node_impl::absent_status(partition_id id, const std::string& re
 
 caf::result<partition_status> node_impl::on_get_partition_status(const get_partition_status& query) {
   auto found = partitions_.find(query.partition);
-  if (found == partitions_.end())
-    return absent_status(query.partition, absence(query.partition).reason);
-  return delegate(found->second.actor, query);
+  if (found != partitions_.end())
+    return delegate(found->second.actor, query);
+  auto why = absence(query.partition);
+  auto answer = absent_status(query.partition, why.reason);
+  answer.code = leadership_.failure(query.partition).empty() ? why.code : status::success;
+  return answer;
 }
 
 node_settings node_impl::present_settings() const {
