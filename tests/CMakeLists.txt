@@ -8,19 +8,19 @@ endif()
 add_library(kommander_test_main OBJECT main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 
-# kommander_suite(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [ALONE] [OPTIMIZED])
+# kommander_suite(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [REAL_TIME] [OPTIMIZED])
 # Builds test-<name> and registers it with CTest as <name>. CAF exits 0 when a suite's name matches nothing, hence the
 # expression that fails a run without tests. What a suite runs besides itself becomes a dependency of test-<name>, so
 # that `sh tests/run.sh <name>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other suites do
 # without, because ccache cannot share a file whose compilation names the checkout.
 # The code of a suite is compiled without optimization, unless it says OPTIMIZED. The library is always optimized.
 # LINK decides how run.sh treats a suite:
-#   core    links the cores, not the actors: runs beside others, and under sanitizers in every CI run
-#   alone   links the actors or the process harness, or says ALONE: waits for real time, so it gets the whole machine.
-#           A folder of suites in virtual time sets `kommander_virtual_time`; there, only ALONE counts
-#   shared  the rest: runs beside others
+#   core       links the cores, not the actors: runs under sanitizers in every CI run
+#   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
+#              A folder of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
+#   shared     the rest
 function(kommander_suite name)
-  cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;ALONE;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
+  cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;REAL_TIME;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
   if(NOT suite_LINK)
     set(suite_LINK kommander)
   endif()
@@ -47,8 +47,8 @@ function(kommander_suite name)
   math(EXPR ctest_timeout "${suite_TIMEOUT} * 2")
   set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
   set(kind shared)
-  if(suite_ALONE OR (NOT kommander_virtual_time AND suite_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
-    set(kind alone)
+  if(suite_REAL_TIME OR (NOT kommander_virtual_time AND suite_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
+    set(kind real_time)
   elseif(NOT "kommander" IN_LIST suite_LINK AND suite_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
     set(kind core)
   endif()

@@ -8,7 +8,7 @@
 #   sh tests/run.sh --caf1 ...           the same with the CAF 1.x in CAF_ROOT; "all suites" includes this if it is set
 #   sh tests/run.sh --list               names the suites
 #
-# Suites without actors run side by side, one a core; the others run alone, because they wait for real time.
+# Suites in real time mostly wait, so the suites that compute run beside them, with a lower priority.
 # The last line is "N passed, N failed" and counts tests; a suite is a file or a few with many tests. The exit status is 0
 # if nothing failed. Each suite's output is kept in build/<preset>/test-logs/<suite>.log.
 set -u
@@ -45,11 +45,22 @@ explain() {
   tail -n 25 "$1" | sed 's/^/      | /'
 }
 
+# folder_for <name>: the place for its temporary files. The suites of the logs simulate the loss of unsynced data, so
+# their real syncs would only delay all other suites. They use memory if 2 GiB are free there.
+folder_for() {
+  free=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
+  if [ "${1#wal}" != "$1" ] && [ "${free:-0}" -ge 2097152 ]; then
+    echo "${TMPDIR:-/dev/shm}"
+  else
+    echo "${TMPDIR:-/tmp}"
+  fi
+}
+
 # run_suite <name>: runs it, prints a line about it, and more if it failed; leaves "passed failed" in <name>.count.
 run_suite() {
   suite_log="$logs/$1.log"
   begun_at=$(date +%s)
-  (cd "$root" && ctest --test-dir "build/$preset" -R "^$1\$" --no-tests=error --verbose) >"$suite_log.raw" 2>&1
+  (cd "$root" && TMPDIR=$(folder_for "$1") nice -n "$niceness" ctest --test-dir "build/$preset" -R "^$1\$" --no-tests=error --verbose) >"$suite_log.raw" 2>&1
   result=$?
   took=$(($(date +%s) - begun_at))
   # CTest puts the test's number before each line.
@@ -66,8 +77,10 @@ run_suite() {
   fi
 }
 
-# run_side_by_side <name>...: as many at a time as there are cores.
+# run_side_by_side <niceness> <name>...: as many at a time as there are cores.
 run_side_by_side() {
+  niceness=$1
+  shift
   cores=$(nproc)
   queue=$(mktemp -d) || exit 1
   while [ "$cores" -gt 0 ]; do
@@ -140,10 +153,10 @@ of_kind() {
 }
 say "Running in build/$preset"
 # shellcheck disable=SC2046  # a list of words
-run_side_by_side $(of_kind "core|shared")
-for suite in $(of_kind alone); do
-  run_suite "$suite"
-done
+run_side_by_side 15 $(of_kind "core|shared") &
+# shellcheck disable=SC2046
+run_side_by_side 0 $(of_kind real_time) &
+wait
 
 passed=0
 failed=0

@@ -1,4 +1,4 @@
-set(kommander_virtual_time ON) # except for the suites with ALONE
+set(kommander_virtual_time ON) # except for the suites with REAL_TIME
 
 add_library(cluster_fixture OBJECT journal.cpp virtual_cluster.cpp)
 target_link_libraries(cluster_fixture PRIVATE kommander_flags PUBLIC kommander)
@@ -40,10 +40,10 @@ kommander_suite(cluster_partitions SOURCES partitions_test.cpp LINK cluster_fixt
 kommander_suite(cluster_elastic SOURCES elastic_test.cpp LINK keyed_fixture kommander)
 kommander_suite(cluster_overload SOURCES overload_test.cpp LINK cluster_fixture kommander)
 kommander_suite(cluster_quiescence SOURCES quiescence_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_setup SOURCES setup_test.cpp LINK kommander ALONE)
-kommander_suite(cluster_call SOURCES call_test.cpp LINK kommander ALONE)
+kommander_suite(cluster_setup SOURCES setup_test.cpp LINK kommander REAL_TIME)
+kommander_suite(cluster_call SOURCES call_test.cpp LINK kommander REAL_TIME)
 kommander_suite(cluster_status SOURCES status_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_threads SOURCES threads_test.cpp LINK cluster_fixture kommander ALONE)
+kommander_suite(cluster_threads SOURCES threads_test.cpp LINK cluster_fixture kommander REAL_TIME)
 kommander_suite(cluster_state SOURCES state_test.cpp LINK vault_fixture kommander)
 kommander_suite(cluster_system SOURCES system_test.cpp LINK vault_fixture kommander)
 kommander_suite(cluster_state_proposals SOURCES state_proposals_test.cpp LINK vault_fixture kommander)

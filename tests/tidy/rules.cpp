@@ -19,6 +19,15 @@ namespace fs = std::filesystem;
 
 namespace {
 
+/// Returns the lines with one of `parts`. A regular expression needs half a minute for all lines.
+std::string lines_with(const std::string& text, std::initializer_list<std::string_view> parts) {
+  std::string found;
+  for (const auto& line : lines_of(text))
+    if (std::ranges::any_of(parts, [&](auto part) { return line.find(part) != std::string::npos; }))
+      found += line + '\n';
+  return found;
+}
+
 constexpr std::size_t file_lines_max = 600;
 constexpr std::size_t function_lines_max = 70;
 constexpr std::size_t public_headers_max = 20;
@@ -120,7 +129,8 @@ void check_pure_file(const source_tree& tree, const std::string& core, const std
       out.push_back(whose + " includes <" + line.name
                     + ">; a core knows no CAF, thread, clock, random source, file or socket");
   static const std::regex clock{R"(_clock::now\b|\brandom_device\b|\bsrand\b|\bgetenv\b)"};
-  if (std::smatch match; std::regex_search(tree.at(path), match, clock))
+  auto suspects = lines_with(tree.at(path), {"::now", "rand", "getenv"});
+  if (std::smatch match; std::regex_search(suspects, match, clock))
     out.push_back(whose + " uses " + match.str() + "; time and randomness are passed to a core");
 }
 
@@ -210,6 +220,8 @@ complaints check_words(const source_tree& tree) {
   static const std::regex form{R"(TOD[O]|FIXM[E]|\bXX[X]\b|not [i]mplemented|\bst[u]b\b)"};
   complaints out;
   for (const auto& [path, text] : tree) {
+    if (!std::regex_search(lines_with(text, {"TOD", "FIXM", "XX", "mplemented", "stu"}), form))
+      continue;
     auto lines = lines_of(text);
     for (std::size_t i = 0; i < lines.size(); ++i)
       if (std::smatch match; std::regex_search(lines[i], match, form))
@@ -225,7 +237,8 @@ complaints check_language(const source_tree& tree, std::size_t code_max) {
     R"(|\bfor peopl[e]\b|\b(any|no) mor[e]\b|\bfor eve[r]\b)"};
   complaints out;
   std::size_t in_code = 0;
-  for (const auto& [path, text] : tree) {
+  for (const auto& [path, whole] : tree) {
+    auto text = lines_with(whole, {"ho", "body", "ane", "so ", "So ", "people", " more", " ever"});
     auto count = static_cast<std::size_t>(std::distance(std::sregex_iterator{text.begin(), text.end(), form}, {}));
     if (path.ends_with(".md") && count > 0)
       out.push_back(path + " has " + std::to_string(count) + " sentences without a clear subject, for example \""

@@ -134,7 +134,7 @@ std::vector<include_line> includes_of(const std::string& text) {
   std::vector<include_line> result;
   for (const auto& line : lines_of(blank(text, false))) {
     std::smatch match;
-    if (std::regex_search(line, match, form))
+    if (line.find("include") != std::string::npos && std::regex_search(line, match, form))
       result.push_back({match[2], match[1] == "\""});
   }
   return result;
