@@ -4,6 +4,13 @@ if(NOT CAF_test_FOUND)
                       "Install them, or configure with -DKOMMANDER_TESTS=OFF.")
 endif()
 
+# Of each template and inline function, the linker takes the first copy. That of a suite is not optimized, and would make
+# the library up to seven times slower. mold accepts the libraries first.
+set(kommander_usual_link "${CMAKE_CXX_LINK_EXECUTABLE}")
+if(KOMMANDER_MOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  string(REPLACE "<OBJECTS>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")
+endif()
+
 # main and the non-inline part of caf-test, compiled once for all suites.
 add_library(kommander_test_main OBJECT main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)

@@ -45,22 +45,11 @@ explain() {
   tail -n 25 "$1" | sed 's/^/      | /'
 }
 
-# folder_for <name>: the place for its temporary files. The suites of the logs simulate the loss of unsynced data, so
-# their real syncs would only delay all other suites. They use memory if 2 GiB are free there.
-folder_for() {
-  free=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')
-  if [ "${1#wal}" != "$1" ] && [ "${free:-0}" -ge 2097152 ]; then
-    echo "${TMPDIR:-/dev/shm}"
-  else
-    echo "${TMPDIR:-/tmp}"
-  fi
-}
-
 # run_suite <name>: runs it, prints a line about it, and more if it failed; leaves "passed failed" in <name>.count.
 run_suite() {
   suite_log="$logs/$1.log"
   begun_at=$(date +%s)
-  (cd "$root" && TMPDIR=$(folder_for "$1") nice -n "$niceness" ctest --test-dir "build/$preset" -R "^$1\$" --no-tests=error --verbose) >"$suite_log.raw" 2>&1
+  (cd "$root" && nice -n "$niceness" ctest --test-dir "build/$preset" -R "^$1\$" --no-tests=error --verbose) >"$suite_log.raw" 2>&1
   result=$?
   took=$(($(date +%s) - begun_at))
   # CTest puts the test's number before each line.

@@ -57,7 +57,7 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Maximum pause between two ticks of the core.
-constexpr milliseconds tick_interval{20};
+constexpr milliseconds tick_interval{5};
 
 /// Size of a request without its content, in bytes.
 constexpr std::size_t request_bytes = 128;
@@ -155,6 +155,7 @@ node_id id_of(const client_node& node) {
 client_core_options options_of(const client_config& config, std::function<std::string(node_id)> name_of) {
   client_core_options options;
   options.name_of = std::move(name_of);
+  options.backoff_min = tick_interval; // a transfer of the leadership takes only some milliseconds
   options.sessions.seed = config.seed;
   options.sessions.window_max = config.in_flight_max;
   options.in_flight_max = config.in_flight_max;

@@ -15,7 +15,7 @@ using namespace kommander::sim;
 
 namespace {
 
-#if defined(__SANITIZE_ADDRESS__) || !defined(__OPTIMIZE__)
+#if defined(__SANITIZE_ADDRESS__) || !defined(NDEBUG)
 constexpr std::uint64_t seeds = 40;
 constexpr std::uint64_t ticks = 4'000;
 #else

@@ -20,6 +20,7 @@ add_custom_command(
   VERBATIM)
 
 # The linker takes the first definition of each function: that of the copy, not that of the library.
+set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")
 add_executable(kommander-server-next ${copies} $<TARGET_OBJECTS:kommander-server>)
 target_include_directories(kommander-server-next PRIVATE "${PROJECT_SOURCE_DIR}")
 get_target_property(libraries kommander-server LINK_LIBRARIES)

@@ -82,6 +82,7 @@ void tune(rocksdb::Options& tuned, const rocksdb_wal_options& options) {
   // A quarter of the descriptors of the process, but at least 20, which is RocksDB's minimum.
   tuned.max_open_files = static_cast<int>(std::clamp<std::size_t>(raise_descriptor_limit(0).now / 4, 20, 256));
   tuned.max_manifest_file_size = std::size_t{16} << 20;
+  tuned.manifest_preallocation_size = std::size_t{64} << 10;
   tuned.avoid_flush_during_shutdown = true; // the log files have everything, and a stop must be fast
   tuned.stats_dump_period_sec = 0;
   tuned.stats_persist_period_sec = 0;

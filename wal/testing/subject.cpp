@@ -8,8 +8,8 @@ namespace kommander::conformance {
 
 entry make_entry(std::uint64_t index, std::uint64_t term, std::size_t size) {
   std::string content;
-  while (content.size() < size)
-    content += std::to_string(index * 1000003 + term) + ",";
+  for (auto word = std::to_string(index * 1000003 + term) + ","; content.size() < size;)
+    content += word;
   content.resize(size);
   return {log_index{index}, raft_term{term}, {}, entry_kind::command, "t" + std::to_string(term), bytes{content}};
 }
