@@ -5,7 +5,7 @@ if(NOT CAF_test_FOUND)
 endif()
 
 # Of each template and inline function, the linker takes the first copy. That of a suite is not optimized, and would make
-# the library up to seven times slower. mold accepts the libraries first.
+# the library much slower. mold accepts the libraries first.
 set(kommander_usual_link "${CMAKE_CXX_LINK_EXECUTABLE}")
 if(KOMMANDER_MOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   string(REPLACE "<OBJECTS>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")

@@ -1,145 +1,137 @@
 /// Queue that needs no memory while it is empty. A `std::deque` always allocates more than 512 bytes, and each of many
-/// thousand idle partitions has a dozen queues. It also allocates for every third entry. Pure.
+/// thousand idle partitions has a dozen queues. Pure.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
-#include <cstdint>
+#include <deque>
+#include <memory>
 #include <utility>
-#include <vector>
 
 namespace kommander {
 
-/// Provides the used functions of `std::deque` in one block of memory. As with a vector, `push_back` invalidates
-/// references. An empty queue releases its block, and takes one for the same number of items with the next item.
+/// Provides the used functions of `std::deque` with the same guarantees: references stay valid when the queue grows or
+/// shrinks at its ends. An empty queue releases its memory.
 template <class T>
 class lazy_deque {
+  using content = std::deque<T>;
+
 public:
   using value_type = T;
-  using iterator = typename std::vector<T>::iterator;
-  using const_iterator = typename std::vector<T>::const_iterator;
+  using iterator = typename content::iterator;
+  using const_iterator = typename content::const_iterator;
+  using reverse_iterator = typename content::reverse_iterator;
 
   lazy_deque() = default;
-  lazy_deque(const lazy_deque& other) = default;
-  lazy_deque(lazy_deque&& other) noexcept : items_{std::move(other.items_)}, first_{std::exchange(other.first_, 0)} {}
-  ~lazy_deque() = default;
+  lazy_deque(lazy_deque&& other) noexcept = default;
+  lazy_deque& operator=(lazy_deque&& other) noexcept = default;
 
-  lazy_deque& operator=(lazy_deque other) noexcept {
-    items_.swap(other.items_);
-    std::swap(first_, other.first_);
-    return *this;
+  lazy_deque(const lazy_deque& other) : items_{other.items_ ? std::make_unique<content>(*other.items_) : nullptr} {}
+
+  lazy_deque& operator=(const lazy_deque& other) {
+    return *this = lazy_deque{other};
   }
 
+  ~lazy_deque() = default;
+
   [[nodiscard]] bool empty() const noexcept {
-    return items_.empty();
+    return !items_;
   }
 
   [[nodiscard]] std::size_t size() const noexcept {
-    return items_.size() - first_;
+    return items_ ? items_->size() : 0;
   }
 
-  /// Returns the number of items for which the queue has memory.
-  [[nodiscard]] std::size_t capacity() const noexcept {
-    return items_.capacity();
-  }
+  // An empty queue has value-initialized iterators, which are equal.
 
   iterator begin() noexcept {
-    return items_.begin() + first_;
+    return items_ ? items_->begin() : iterator{};
   }
 
   iterator end() noexcept {
-    return items_.end();
+    return items_ ? items_->end() : iterator{};
   }
 
   const_iterator begin() const noexcept {
-    return items_.begin() + first_;
+    return items_ ? std::as_const(*items_).begin() : const_iterator{};
   }
 
   const_iterator end() const noexcept {
-    return items_.end();
+    return items_ ? std::as_const(*items_).end() : const_iterator{};
   }
 
-  auto rbegin() noexcept {
-    return std::reverse_iterator{end()};
+  reverse_iterator rbegin() noexcept {
+    return reverse_iterator{end()};
   }
 
-  auto rend() noexcept {
-    return std::reverse_iterator{begin()};
-  }
-
-  void push_back(T item) {
-    if (empty()) {
-      items_.reserve(expected_);
-    } else if (items_.size() == items_.capacity() && first_ > size() / 2) { // two moves per item at most
-      items_.erase(items_.begin(), begin());
-      first_ = 0;
-    }
-    items_.push_back(std::move(item));
-  }
-
-  /// An empty range removes nothing.
-  void erase(const_iterator first, const_iterator last) {
-    items_.erase(first, last);
-    release_if_empty();
-  }
-
-  void clear() noexcept {
-    expected_ = static_cast<std::uint32_t>(std::min(items_.size(), expected_max));
-    items_ = std::vector<T>{};
-    first_ = 0;
-  }
-
-  friend bool operator==(const lazy_deque& left, const lazy_deque& right) {
-    return std::equal(left.begin(), left.end(), right.begin(), right.end());
+  reverse_iterator rend() noexcept {
+    return reverse_iterator{begin()};
   }
 
   // As in the standard library, the following functions require a queue that is not empty.
 
   T& front() {
-    return items_[first_];
+    return items_->front();
   }
 
   const T& front() const {
-    return items_[first_];
+    return items_->front();
   }
 
   T& back() {
-    return items_.back();
+    return items_->back();
   }
 
   const T& back() const {
-    return items_.back();
+    return items_->back();
   }
 
   T& operator[](std::size_t i) {
-    return items_[first_ + i];
+    return (*items_)[i];
   }
 
   const T& operator[](std::size_t i) const {
-    return items_[first_ + i];
+    return (*items_)[i];
+  }
+
+  void push_back(T item) {
+    if (!items_)
+      items_ = std::make_unique<content>();
+    items_->push_back(std::move(item));
   }
 
   void pop_front() {
-    [[maybe_unused]] auto released = std::move(items_[first_++]);
-    release_if_empty();
+    items_->pop_front();
+    let_go();
   }
 
   void pop_back() {
-    items_.pop_back();
-    release_if_empty();
+    items_->pop_back();
+    let_go();
+  }
+
+  /// An empty range removes nothing.
+  void erase(const_iterator first, const_iterator last) {
+    if (!items_)
+      return;
+    items_->erase(first, last);
+    let_go();
+  }
+
+  void clear() noexcept {
+    items_.reset();
+  }
+
+  friend bool operator==(const lazy_deque& left, const lazy_deque& right) {
+    return left.items_ && right.items_ ? *left.items_ == *right.items_ : left.items_ == right.items_;
   }
 
 private:
-  static constexpr std::size_t expected_max = 256;
-
-  void release_if_empty() noexcept {
-    if (size() == 0)
-      clear();
+  void let_go() noexcept {
+    if (items_->empty())
+      items_.reset();
   }
 
-  std::vector<T> items_;       ///< Empty if the queue is empty.
-  std::uint32_t first_ = 0;    ///< Number of removed items at the front of `items_`.
-  std::uint32_t expected_ = 0; ///< Number of items in the last block.
+  std::unique_ptr<content> items_; ///< Null, or not empty.
 };
 
 } // namespace kommander

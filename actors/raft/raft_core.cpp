@@ -6,13 +6,6 @@
 
 namespace kommander {
 
-namespace {
-
-/// Size down to which unneeded entries leave the cache. The rest serves the followers if this node becomes the leader.
-constexpr std::size_t spare_cache_bytes_max = std::size_t{32} << 10;
-
-} // namespace
-
 std::int64_t jitter_source::between(std::int64_t low, std::int64_t high) noexcept {
   // SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
   state_ += 0x9e3779b97f4a7c15ull;
@@ -248,8 +241,6 @@ raft_output raft_core::take_output(bool hold_entries) {
   }
   collect_apply();
   log_.evict(std::min(durable_, commit_));
-  if (auto unneeded = last_unneeded(); !log_.splits_proposal(unneeded))
-    log_.evict(unneeded, spare_cache_bytes_max);
   if (is_quiesced())
     log_.evict(std::min(durable_, applied_), 0); // thousands of quiescent groups would otherwise keep too much memory
   out_.commit = commit_;
@@ -265,15 +256,6 @@ raft_output raft_core::take_output(bool hold_entries) {
   auto result = std::exchange(out_, raft_output{});
   out_.append = std::move(held_entries);
   return result;
-}
-
-/// Returns the last entry that neither the disk, nor the state machine, nor a peer waits for.
-log_index raft_core::last_unneeded() const noexcept {
-  auto last = std::min({durable_, commit_, applied_});
-  if (const auto* self = std::get_if<leader>(&role_))
-    for (const auto& [id, peer] : self->peers)
-      last = std::min(last, peer.match());
-  return last;
 }
 
 bool raft_core::has_output() const noexcept {

@@ -400,7 +400,6 @@ private:
   void append_entry(entry added);
   void cut_log(log_index from);
   void advance_commit(log_index index);
-  [[nodiscard]] log_index last_unneeded() const noexcept;
   void collect_apply();
   void emit_apply(std::vector<entry> entries);
   void answer(proposal_id id, status code);

@@ -198,6 +198,7 @@ void replicate(const options& line) {
   session cluster{line.where};
   partition_id id{line.partition.value_or(0)};
   auto what = "replication of " + (id ? name_of(id) : "all partitions");
+  auto voters = cluster.members().roster.in_role(member_role::voter).size();
   auto accepted = change(cluster, line, what, set_replication_factor(line.factor, id));
   after_acceptance(what, [&] {
     progress news;
@@ -211,7 +212,6 @@ void replicate(const options& line) {
       std::this_thread::sleep_for(pause_between_looks);
     }
   });
-  auto voters = cluster.members().roster.in_role(member_role::voter).size();
   auto limit = line.factor > voters ? " Until more nodes join, there are only " + counted(voters, "replica") + "." : "";
   report_change(line, accepted, "The new number of replicas is in force." + limit);
 }

@@ -10,6 +10,8 @@
 
 #include <filesystem>
 
+#include <poll.h>
+
 using namespace discovery_test;
 using namespace std::chrono_literals;
 
@@ -65,7 +67,8 @@ std::string missing() {
   while (std::chrono::steady_clock::now() < end) {
     if (auto problem = (*socket)->send("hello", true); !problem.empty())
       return problem;
-    std::this_thread::sleep_for(2ms);
+    pollfd arrival{(*socket)->descriptor(), POLLIN, 0};
+    ::poll(&arrival, 1, 100); // then the packet counts as lost
     while (auto packet = (*socket)->receive())
       if (packet->content == "hello")
         return {};

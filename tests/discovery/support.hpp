@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kommander/raft.hpp"
+#include "tests/net/eventually.hpp"
 
 #include <condition_variable>
 #include <mutex>
@@ -11,8 +12,8 @@ namespace discovery_test {
 
 using namespace kommander;
 
-/// Maximum of all waits. Only a failing test reaches it.
-inline constexpr std::chrono::seconds patience{30};
+using kommander::test::eventually;
+using kommander::test::patience;
 
 struct config : caf::actor_system_config {
   config() {
@@ -57,18 +58,6 @@ private:
 inline discovery_context context_of(const node_info& self, std::shared_ptr<found_contacts> found,
                                     std::string cluster = "here") {
   return {std::move(cluster), self, [found](std::vector<contact> x) { found->put(std::move(x)); }};
-}
-
-/// Waits for what sends no event; false if it never holds.
-template <class Predicate>
-bool eventually(Predicate holds) {
-  auto end = std::chrono::steady_clock::now() + patience;
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() > end)
-      return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds{2});
-  }
-  return true;
 }
 
 } // namespace discovery_test

@@ -142,13 +142,7 @@ public:
   /// Polls the link to `peer` until `predicate` holds, because links have no events. False if it does not hold in time.
   template <class Predicate>
   bool await(node_id peer, Predicate predicate) {
-    auto end = std::chrono::steady_clock::now() + patience;
-    while (!predicate(status(peer))) {
-      if (std::chrono::steady_clock::now() > end)
-        return false;
-      std::this_thread::sleep_for(std::chrono::milliseconds{2});
-    }
-    return true;
+    return eventually([&] { return predicate(status(peer)); });
   }
 
   bool await_connected(node_id peer) {

@@ -26,8 +26,8 @@ std::vector<int> content(const lazy_deque<int>& x) {
 
 } // namespace
 
-CAF_TEST(a new queue is empty and has no memory) {
-  CAF_CHECK_EQUAL(lazy_deque<int>{}.capacity(), 0u);
+CAF_TEST(a new queue is empty and has the size of a pointer) {
+  CAF_CHECK_EQUAL(sizeof(lazy_deque<int>), sizeof(void*));
   lazy_deque<int> x;
   CAF_CHECK(x.empty());
   CAF_CHECK_EQUAL(x.size(), 0u);
@@ -58,23 +58,14 @@ CAF_TEST(items keep their order at both ends) {
   CAF_CHECK((content(x) == std::vector<int>{7}));
 }
 
-CAF_TEST(a queue of constant length keeps its order in a bounded block) {
+CAF_TEST(references stay valid when the queue grows or shrinks at its ends) {
   auto x = filled(3);
-  for (auto i = 3; i < 10'000; ++i) {
+  auto& middle = x[1];
+  for (auto i = 0; i < 10'000; ++i)
     x.push_back(i);
-    x.pop_front();
-  }
-  CAF_CHECK((content(x) == std::vector<int>{9997, 9998, 9999}));
-  CAF_CHECK_LESS_OR_EQUAL(x.capacity(), 9u);
-}
-
-CAF_TEST(a round like the last one needs one block) {
-  auto x = filled(100);
-  while (!x.empty())
-    x.pop_front();
-  CAF_CHECK_EQUAL(x.capacity(), 0u);
-  x.push_back(0);
-  CAF_CHECK_EQUAL(x.capacity(), 100u);
+  x.pop_front();
+  CAF_CHECK_EQUAL(&middle, &x.front());
+  CAF_CHECK_EQUAL(middle, 1);
 }
 
 CAF_TEST(a part of the queue or all of it can be erased) {

@@ -78,8 +78,7 @@ std::optional<control_result> partition_impl::refuse_handover(const handover_req
   if (auto reason = refuse_target(request.target); !reason.empty())
     return refused(status::errored, std::move(reason));
   auto peer = std::ranges::lower_bound(group.peers, request.target, {}, &group_peer::node);
-  auto is_new = self->round <= unanswered_rounds_max; // the first answer may still be on its way
-  auto is_known = peer != group.peers.end() && peer->node == request.target && (peer->known || is_new);
+  auto is_known = peer != group.peers.end() && peer->node == request.target && peer->known;
   if (!is_known || peer->lag > handover_lag_max || parts_.sleep->suspects(request.target))
     return refused(status::errored,
                    parts_.links->short_name(request.target) + " does not answer, or lacks too many of its entries");

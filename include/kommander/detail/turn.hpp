@@ -1,5 +1,6 @@
 /// Fewer changes of threads on the way of a proposal. The network's thread and the log's writer run the links and
-/// partitions that they wake, when their own work is done. Actors of the application always run on CAF's scheduler, because they may block.
+/// partitions that they wake, when their own work is done. Actors of the application always run on CAF's scheduler,
+/// because they may block.
 #pragma once
 
 #include <array>
