@@ -27,6 +27,9 @@ struct connect_again {
   node_id node;
 };
 
+/// Timer message: look for new members.
+struct roster_tick {};
+
 /// Request to a connector.
 struct connect_now {
   endpoint where;
@@ -38,7 +41,8 @@ struct connect_outcome {
   node_info found = {};     ///< Node that has answered. Id 0: not asked.
 };
 
-using client_base = cafx::extended<client_actor, void(client_tick), void(connect_again)>;
+using client_base = cafx::extended<client_actor, void(client_tick), void(connect_again), void(roster_tick)>;
+using roster_timer = cafx::typed<void(roster_tick)>;
 using connector_actor = cafx::typed<connect_outcome(connect_now)>;
 
 } // namespace
@@ -49,6 +53,7 @@ KOMMANDER_LOCAL_MESSAGE(20'270, kommander::client_tick)
 KOMMANDER_LOCAL_MESSAGE(20'271, kommander::connect_again)
 KOMMANDER_LOCAL_MESSAGE(20'272, kommander::connect_now)
 KOMMANDER_LOCAL_MESSAGE(20'273, kommander::connect_outcome)
+KOMMANDER_LOCAL_MESSAGE(20'274, kommander::roster_tick)
 
 namespace kommander {
 
@@ -96,6 +101,19 @@ connector_actor::behavior_type connector(connector_actor::pointer self, millisec
   };
 }
 
+/// Holds the client weakly. A timer of its own would keep it alive without any handle.
+roster_timer::behavior_type remind(roster_timer::pointer self, milliseconds interval, caf::weak_actor_ptr client) {
+  cafx::use_library_handlers(self);
+  self->delayed_send(self, interval, roster_tick{});
+  return {
+    [=](const roster_tick& tick) {
+      self->delayed_send(self, interval, tick);
+      if (auto target = caf::actor_cast<caf::strong_actor_ptr>(client))
+        self->send(caf::actor_cast<roster_timer>(target), tick);
+    },
+  };
+}
+
 struct open_write {
   client_write what;
   std::uint32_t key_hash = 0;
@@ -126,6 +144,8 @@ struct known_node {
   std::string problem;       ///< Reason why the last attempt to connect has failed. Empty: it has not.
   endpoint listed;           ///< Address in the roster. Port 0: none.
   bool uses_listed = false;
+  bool is_from_roster = false; ///< True if the application has not named the node.
+  bool owes_roster = false;    ///< True while a request for the roster has no answer.
 
   /// Each failure changes between both addresses: the node may have moved, or only a tunnel may reach it.
   [[nodiscard]] const endpoint& next_address() const {
@@ -185,6 +205,7 @@ public:
     core_.tick(now());
     for (auto& node : std::exchange(config_.nodes, {}))
       add_node(node);
+    timer_ = system().spawn(remind, std::min(config_.roster_interval, timeout_max), caf::weak_actor_ptr{ctrl()});
     go_on();
     return {
       [this](client_write& x) { return on_write(x); },
@@ -198,6 +219,7 @@ public:
         go_on();
       },
       [this](const connect_again& x) { connect_to(x.node); },
+      [this](const roster_tick&) { ask_for_roster(); },
     };
   }
 
@@ -213,6 +235,7 @@ public:
       question.promise.deliver(client_query_result{{}, refused_query(status::stopping, "the client has ended")});
     for (auto& [id, node] : nodes_)
       caf::anon_send_exit(node.connector, caf::exit_reason::user_shutdown);
+    caf::anon_send_exit(timer_, caf::exit_reason::user_shutdown);
     writes_.clear();
     reads_.clear();
     queries_.clear();
@@ -298,6 +321,7 @@ private:
 
   void use(node_id id, const raft_actor& handle, bool local) {
     nodes_.at(id).handle = handle;
+    nodes_.at(id).owes_roster = false;
     monitor(handle);
     core_.connected(id, local);
   }
@@ -397,8 +421,7 @@ private:
     } else if (auto read = reads_.find(order.request); read != reads_.end()) {
       read_barrier message{order.partition, read->second.policy};
       message.key_hash = read->second.key_hash;
-      if (forwards && message.policy == read_policy::leader)
-        message.policy = read_policy::follower; // it is linearizable too
+      message.forward = forwards;
       ask(order, message, reads_);
     } else if (auto asked = queries_.find(order.request); asked != queries_.end()) {
       query message{order.partition, asked->second.what.payload, asked->second.what.policy};
@@ -436,14 +459,45 @@ private:
     go_on();
   }
 
-  /// Finds nodes that the configuration does not name, and follows their addresses.
+  /// Finds nodes that the configuration does not name, follows their addresses, and forgets them after they have left.
   void follow_roster(const cluster_roster& roster) {
+    if (roster.version < roster_version_)
+      return;
+    roster_version_ = roster.version;
+    std::erase_if(nodes_, [&](const auto& each) {
+      auto is_gone = each.second.is_from_roster && !each.second.handle && roster.find(each.first) == nullptr;
+      if (is_gone)
+        caf::anon_send_exit(each.second.connector, caf::exit_reason::user_shutdown);
+      return is_gone;
+    });
     for (const auto& member : roster.members) {
-      if (auto known = nodes_.find(member.id); known != nodes_.end())
+      if (auto known = nodes_.find(member.id); known != nodes_.end()) {
         known->second.listed = member.client;
-      else if (member.client.port != 0)
+      } else if (member.id && member.client.port != 0 && !member.client.host.empty()) {
         on_node({member.id, member.name, member.client, {}});
+        nodes_.at(member.id).is_from_roster = true;
+      }
     }
+  }
+
+  /// Asks the connected nodes in turn, also without requests. Later, all known nodes may have left the cluster.
+  void ask_for_roster() {
+    auto is_free = [](const auto& each) { return each.second.handle && !each.second.owes_roster; };
+    auto next = std::find_if(nodes_.upper_bound(roster_node_), nodes_.end(), is_free);
+    if (next == nodes_.end())
+      next = std::ranges::find_if(nodes_, is_free);
+    if (next == nodes_.end())
+      return;
+    roster_node_ = next->first;
+    next->second.owes_roster = true;
+    auto answered = [this, id = roster_node_](const membership& found) {
+      if (auto known = nodes_.find(id); known != nodes_.end())
+        known->second.owes_roster = false;
+      follow_roster(found.roster);
+    };
+    request(next->second.handle, caf::infinite, get_membership{}).then(answered, [=](const caf::error&) {
+      answered({});
+    });
   }
 
   void ask_for_map(node_id node) {
@@ -499,6 +553,9 @@ private:
   std::map<request_number, open_read> reads_;
   std::map<request_number, asked_query> queries_;
   std::set<partition_id> hidden_leaders_; ///< Partitions with a leader that has no known client port.
+  roster_timer timer_;
+  roster_version roster_version_; ///< Newest known one.
+  node_id roster_node_;           ///< Node that was last asked for the roster.
   bool ticks_ = false;
 };
 
@@ -517,8 +574,8 @@ result<done> check(const client_config& config) {
                             + ", but must be from 1 to 64: partitions remember the last 64 answers of a session");
   if (config.open_requests_max < 1)
     return invalid_argument("open_requests_max is 0, but must be at least 1");
-  if (config.connect_timeout < milliseconds{1} || config.reconnect_delay < milliseconds{1})
-    return invalid_argument("connect_timeout and reconnect_delay must be at least 1 ms");
+  if (std::min({config.roster_interval, config.connect_timeout, config.reconnect_delay}) < milliseconds{1})
+    return invalid_argument("roster_interval, connect_timeout and reconnect_delay must be at least 1 ms");
   return done{};
 }
 

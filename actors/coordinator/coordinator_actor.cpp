@@ -167,6 +167,10 @@ private:
 
   /// Returns the error in the values of a request. Empty: none.
   static std::string wrong_value_of(const change_partitions& change) {
+    auto needs_partition =
+      change.what == map_change::remove || change.what == map_change::split || change.what == map_change::merge;
+    if (needs_partition && (!change.partition || (change.what == map_change::merge && !change.other)))
+      return "partition 0 has the partition map and the members, so it cannot be removed, split or merged";
     if (change.boundary != any_key && change.boundary > key_hash_max)
       return "boundary is " + std::to_string(change.boundary) + ", but the last key hash is "
              + std::to_string(key_hash_max);

@@ -20,9 +20,6 @@ using std::chrono::milliseconds;
 /// Pause between two attempts, and maximum delay of time-outs.
 constexpr milliseconds attempt_pause{20};
 
-/// Maximum `timeout` of a request. Longer ones are reduced to it.
-constexpr milliseconds forward_time_max{std::chrono::hours{24}};
-
 using answer_promise =
   std::variant<caf::typed_response_promise<propose_result>, caf::typed_response_promise<propose_batch_result>,
                caf::typed_response_promise<query_result>>;
@@ -42,6 +39,7 @@ struct forwarded {
   queue_cost cost;
   milliseconds patience{0};
   time_point deadline{};
+  std::uint32_t key_hash = any_key; ///< Key that selects the partition. `any_key`: the request names it.
   std::uint64_t attempt = 0;
   bool is_sent = false;                    ///< True while an attempt has no answer.
   bool is_unknown = false;                 ///< True if an earlier attempt may have had an effect.
@@ -61,18 +59,39 @@ queue_cost cost_of_request(const application_request& what) {
   return {1, small_request.bytes + (question != nullptr ? question->payload.size() : 0)};
 }
 
+bool may_forward(const application_request& what) {
+  return std::visit([](const auto& content) { return content.forward; }, what);
+}
+
 /// True if the request may be sent to the leader twice without harm.
 bool is_repeatable(const application_request& what) {
+  if (!may_forward(what))
+    return false;
   if (const auto* proposal = std::get_if<propose>(&what))
     return static_cast<bool>(proposal->client);
-  if (const auto* question = std::get_if<query>(&what))
-    return question->forward;
   const auto* batch = std::get_if<propose_batch>(&what);
   return batch == nullptr || batch->client;
 }
 
 partition_id partition_in(const application_request& what) {
   return std::visit([](const auto& content) { return content.partition; }, what);
+}
+
+/// True if the request may still go to another partition.
+bool follows_key(const forwarded& open) {
+  return open.key_hash != any_key && (!open.is_unknown || std::holds_alternative<query>(open.what));
+}
+
+/// True if the request is only valid for one generation of a partition.
+bool expects_generation(const application_request& what) {
+  auto expects = [](const auto& content) {
+    if constexpr (requires { content.expected_generation; })
+      return static_cast<bool>(content.expected_generation);
+    else
+      return false;
+  };
+  const auto* batch = std::get_if<propose_batch>(&what);
+  return batch != nullptr ? std::ranges::any_of(batch->entries, expects) : std::visit(expects, what);
 }
 
 /// True for refusals of a node that does not lead, or not yet. The request has had no effect.
@@ -151,25 +170,73 @@ private:
     application_request what{std::move(request)};
     auto& content = std::get<Request>(what);
     if (content.timeout.count() < 0)
-      return refusal_of(content, status::invalid_argument, {},
-                        "timeout is " + std::to_string(content.timeout.count())
-                          + " ms, but must not be negative; use 0 for the default");
+      return refusal_of(content, status::invalid_argument, {}, negative_timeout(content.timeout).message);
     auto cost = cost_of_request(what);
     if (open_.size() >= parts_.open_max || !share_->try_take(cost))
       return refusal_of(content, status::proposal_queue_full, {},
                         "too many forwarded requests are open on this node; repeat the request later");
-    auto patience = content.timeout.count() > 0 ? std::min(content.timeout, forward_time_max) : parts_.timeout;
+    auto patience = content.timeout.count() > 0 ? std::min(content.timeout, wait_time_max) : parts_.timeout;
     auto promise = this->template make_response_promise<caf::typed_response_promise<answer>>();
     auto number = ++last_;
-    forwarded next{std::move(what), promise, cost, patience};
-    next.deadline = now() + patience;
-    open_.emplace(number, std::move(next));
+    auto key_hash = routing_key(content);
+    content.timeout = {}; // or the raft actor would pass each attempt back to this actor
+    open_.emplace(number, forwarded{std::move(what), promise, cost, patience, now() + patience, key_hash});
     wake();
-    if constexpr (std::is_same_v<Request, query>)
-      ask_here(number);
-    else
-      send_to_leader(number);
+    begin(number);
     return promise;
+  }
+
+  void begin(std::uint64_t number) {
+    if (!find_partition(number))
+      return;
+    const auto& what = open_.at(number).what;
+    if (std::holds_alternative<query>(what))
+      ask_here(number);
+    else if (may_forward(what))
+      send_to_leader(number);
+    else
+      propose_here(number);
+  }
+
+  /// Directs a request with only a key to the present owner. False: the request has ended, or waits for the map.
+  bool find_partition(std::uint64_t number) {
+    auto& open = open_.at(number);
+    if (!follows_key(open))
+      return true;
+    auto owner = owner_of(open.key_hash, parts_.links->map().get());
+    if (!owner) {
+      open.last = {owner.error().code, {}, owner.error().message, {}};
+      open.again = now() + attempt_pause;
+      if (open.last.code != status::restore_in_progress || !may_forward(open.what))
+        finish(number, std::move(open.last));
+      return false;
+    }
+    if (open.own_session && *owner != partition_in(open.what))
+      forget_number(open, status::partition_moved);
+    std::visit([&](auto& content) { content.partition = *owner; }, open.what);
+    return true;
+  }
+
+  /// The raft actor answers a request without `forward`, and charges it to its budget.
+  void propose_here(std::uint64_t number) {
+    auto& open = open_.at(number);
+    auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
+    if (!node)
+      return refuse(number, status::stopping, "this node has ended");
+    auto attempt = begin_attempt(open);
+    auto ended = [=, this](const caf::error&) {
+      on_reply(number, attempt, {status::replication_failed, {}, "this node has ended", {}}, false);
+    };
+    share_->give_back(std::exchange(open.cost, {}));
+    auto pass = [&]<class Request>(const Request& what) {
+      request(caf::actor_cast<log_actor>(node), caf::infinite, what)
+        .then(
+          [=, this](application_answer_to<Request>& answer) {
+            on_reply(number, attempt, reply_with(std::move(answer)), false);
+          },
+          ended);
+    };
+    std::visit(pass, open.what);
   }
 
   /// A replica on this node may answer a query at once.
@@ -253,7 +320,12 @@ private:
           && (open.is_sent || open.again))
         lost.push_back(number);
     for (auto number : lost)
-      open_.at(number).is_sent ? send_again(number) : send_to_leader(number);
+      open_.at(number).is_sent ? send_again(number) : repeat(number);
+  }
+
+  /// Sends a request again after a refusal.
+  void repeat(std::uint64_t number) {
+    follows_key(open_.at(number)) ? begin(number) : send_to_leader(number);
   }
 
   static forwarded_reply reply_with(application_answer answer) {
@@ -267,9 +339,11 @@ private:
     auto& open = found->second;
     open.is_sent = false;
     if (open.own_session && reply.code == status::session_expired && !open.is_unknown)
-      forget_number(open); // the partition does not know the session, and has not applied the proposal
+      forget_number(open, reply.code); // the partition does not know the session, and has not applied the proposal
     else if (!may_repeat(open, reply) && !(was_here && is_broken_here(open, reply)))
       return finish(number, std::move(reply));
+    if (open.own_session && reply.code == status::partition_moved)
+      forget_number(open, reply.code); // it would block its session while the key moves
     open.is_unknown = open.is_unknown || is_uncertain(reply.code);
     open.last = std::move(reply);
     if (was_here)
@@ -285,8 +359,8 @@ private:
     return reply.code == status::errored && !has_read && question.forward && question.policy != read_policy::local;
   }
 
-  void forget_number(forwarded& open) {
-    end_number(open, status::session_expired);
+  void forget_number(forwarded& open, status code) {
+    end_number(open, code);
     open.own_session.reset();
     auto& proposal = std::get<propose>(open.what);
     proposal.client = {};
@@ -294,9 +368,12 @@ private:
   }
 
   [[nodiscard]] bool may_repeat(const forwarded& open, const forwarded_reply& reply) const {
-    const auto* question = std::get_if<query>(&open.what);
-    if (question != nullptr && !question->forward)
+    if (!may_forward(open.what))
       return false;
+    auto code = reply.answer ? code_of(*reply.answer) : reply.code; // of all entries of a batch
+    if ((code == status::partition_moved || code == status::unknown_partition) && follows_key(open)
+        && !expects_generation(open.what))
+      return true;
     if (is_misdirected(reply.code) || (is_uncertain(reply.code) && is_repeatable(open.what)))
       return true;
     // If the partition has not answered, the request did not arrive: this node has no link to the leader, or the
@@ -382,7 +459,7 @@ private:
     for (auto number : late)
       explain_delay(number);
     for (auto number : due)
-      send_to_leader(number);
+      repeat(number);
     for (auto number : silent)
       send_again(number);
     if (!open_.empty())
@@ -437,6 +514,23 @@ private:
 };
 
 } // namespace
+
+failure negative_timeout(milliseconds timeout) {
+  return invalid_argument("timeout is " + std::to_string(timeout.count())
+                          + " ms, but must not be negative; use 0 for the default");
+}
+
+result<partition_id> owner_of(std::uint32_t key_hash, const partition_map* map) {
+  if (key_hash > key_hash_max)
+    return invalid_argument("key_hash is " + std::to_string(key_hash) + ", but the maximum is "
+                            + std::to_string(key_hash_max) + ": use route_key");
+  if (map == nullptr || !map->version)
+    return failure{status::restore_in_progress, "this node does not know the partition map yet"};
+  if (const auto* owner = map->route(key_hash))
+    return owner->id;
+  return failure{status::unknown_partition, "no partition owns the key hash " + std::to_string(key_hash)
+                                              + ": create one with a range that contains it"};
+}
 
 forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts) {
   return system.spawn<forwarder_impl>(std::move(parts));

@@ -22,6 +22,9 @@ constexpr metric_info metrics[] = {
    "its own."},
   {"kommander_wal_write_seconds", "histogram",
    "Time of one group write to the log with its sync. High: the disk is too slow or too busy."},
+  {"kommander_wal_sync_seconds_total", "counter",
+   "Time in the syncs alone; 0 with RocksDB and SQLite. Divided by the group writes: the latency of a sync. High: give "
+   "the log a disk of its own."},
   {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
   {"kommander_wal_partition_writes_total", "counter",
    "Writes of partitions in them. Divided by the group writes: the size of a group."},
@@ -195,6 +198,7 @@ std::string metrics_text(const metric_sources& from) {
   out.histogram("kommander_commit_seconds", counters.commits);
   out.histogram("kommander_apply_seconds", counters.applies);
   out.histogram("kommander_wal_write_seconds", from.writers.times);
+  out.one("kommander_wal_sync_seconds_total", std::chrono::duration<double>{from.sync_time}.count());
   out.one("kommander_wal_group_writes_total", from.writers.group_writes.load());
   out.one("kommander_wal_partition_writes_total", from.writers.writes.load());
   out.one("kommander_wal_entries_total", from.writers.entries.load());

@@ -34,6 +34,7 @@ struct metric_sources {
   std::vector<link_status> links;
   std::vector<std::string> peers{}; ///< Names of the peers of `links`.
   refusal_counts refusals{};
+  duration sync_time{}; ///< See `wal::sync_time`.
 };
 
 std::string metrics_text(const metric_sources& from);

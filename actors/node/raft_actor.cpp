@@ -264,6 +264,7 @@ void node_impl::start_caller() {
   parts_.routes->set_calls_receiver(caller_);
   forwarder_parts forwards;
   forwards.caller = caller_;
+  forwards.node = caf::weak_actor_ptr{ctrl()};
   forwards.links = parts_.links;
   forwards.routes = parts_.routes;
   forwards.budget = queued_;
@@ -341,6 +342,8 @@ void node_impl::end_services(const std::string& reason) {
   parts_.routes->set_calls_receiver({});
   for (auto& [deadline, promise] : std::exchange(joining_callers_, {}))
     promise.deliver(operation_result{status::stopping, reason});
+  for (auto& open : std::exchange(refused_transfers_, {}))
+    open.promise.deliver(operation_result{status::stopping, reason});
   caf::anon_send_exit(founding_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(member_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(coordinator_, caf::exit_reason::user_shutdown);
@@ -526,6 +529,8 @@ void node_impl::on_tick() {
     relieve_leaders();
     renew_start();
     refuse_late_joins();
+    for (auto& open : std::exchange(refused_transfers_, {}))
+      forward_transfer(std::move(open));
     publish_metrics();
     return answer_waits();
   }

@@ -4,6 +4,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
+#include "actors/common/times.hpp"
 #include "actors/coordinator/member_actor.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
@@ -230,7 +231,7 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
   context.node_name = node.config.effective_node_name();
   context.cluster_id = node.config.cluster_id;
   context.security = node.config.security;
-  context.deliver = [identity = node.identity, routes = node.routes,
+  context.deliver = [&system, identity = node.identity, routes = node.routes,
                      links = node.links](node_id from, std::vector<raft_message>&& messages) {
     if (!identity->may_take_from(from)) {
       // Raft repeats its messages, but not the requests of nodes and their answers.
@@ -241,7 +242,7 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
       if (messages.empty())
         return;
     }
-    if (!links->find(from))
+    if (!links->note_heard(from, local_time(system.clock().now())))
       links->introduce({from, {}});
     routes->deliver(std::move(messages));
   };
@@ -430,12 +431,14 @@ static result<done> read_members(const std::string& setting, std::string_view te
   return done{};
 }
 
-result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine) {
+result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
+                              std::vector<event_listener> listeners) {
   if (!config.initial_members.empty() && !config.join.empty())
     return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
   parts.wal = wal_by_name("auto", config.data_dir);
   parts.transport = middleman_transport();
+  parts.listeners = std::move(listeners);
   parts.bootstrap.join = !config.join.empty();
   auto read = parts.bootstrap.join ? read_members("join", config.join, parts.bootstrap)
                                    : read_members("initial_members", config.initial_members, parts.bootstrap);

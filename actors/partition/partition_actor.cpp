@@ -279,14 +279,14 @@ void partition_impl::answer(caller to, const core_reply& reply) {
       || std::holds_alternative<read_promise>(to))
     return answer_applied(std::move(to), reply);
   if (auto* operation = std::get_if<operator_promise>(&to))
-    operation->deliver(operation_result{reply.code, explain_operation(reply.code, partition_)});
+    operation->deliver(operation_result{reply.code, explain_transfer(reply.code, partition_) + hint_for(reply.code)});
   else if (auto* control = std::get_if<control_promise>(&to))
     control->deliver(control_result_of(reply));
   else if (auto* group = std::get_if<group_promise>(&to))
     group->deliver(describe_group(reply.code));
   else if (auto* handover = std::get_if<transfer_promise>(&to))
-    handover->promise.deliver(
-      control_result{reply.code, {}, leader_info().id, explain_operation(reply.code, partition_)});
+    handover->promise.deliver(control_result{
+      reply.code, {}, leader_info().id, explain_transfer(reply.code, partition_) + hint_for(reply.code)});
   else if (auto* skips = std::get_if<skipper>(&to))
     skips->promise.deliver(
       propose_result{reply.code, skips->ticket, skips->index, leader_info(), explain(reply.code, partition_)});
@@ -305,18 +305,20 @@ read_result partition_impl::read_result_of(const core_reply& reply, const read_p
   return {reply.code, reply.index, leader_info(),
           waits_for_machine ? "the state machine of partition " + to_string(partition_)
                                 + " has not applied the entries before this read in time; repeat the read"
-                            : explain_read(reply.code, partition_) + missing_for(reply.code)};
+                            : explain_read(reply.code, partition_) + hint_for(reply.code)};
 }
 
-/// Returns the members that do not answer, if they may be the cause.
-std::string partition_impl::missing_for(status code) const {
+/// Returns the end of an error: the leader to ask, and the members that do not answer, if they may be the cause.
+std::string partition_impl::hint_for(status code) const {
+  if (code == status::node_is_not_leader && parts_.links && known_leader() && !core_.is_leader())
+    return "; " + parts_.links->short_name(known_leader()) + " leads it" + parts_.links->silent_text();
   auto may_be_cause =
     code == status::proposal_timeout || code == status::replication_failed || code == status::node_is_not_leader;
   return may_be_cause && parts_.links ? parts_.links->silent_text() : std::string{};
 }
 
 std::string partition_impl::explain_now(status code) const {
-  return explain(code, partition_) + missing_for(code);
+  return explain(code, partition_) + hint_for(code);
 }
 
 /// A committed entry can still be refused when it is applied. Its outcome then replaces the core's reply.
@@ -329,8 +331,6 @@ propose_result partition_impl::result_of(const core_reply& reply) {
     return {reply.code, reply.ticket, reply.index, leader_info(),
             "the entry is committed in partition " + to_string(partition_)
               + ", but the state machine of this node has not applied it in time"};
-  if (auto refusal = refusals_.extract(reply.index); !refusal.empty() && reply.code == status::success && !outcome)
-    return {reply.code, reply.ticket, reply.index, leader_info(), std::move(refusal.mapped())};
   if (!outcome)
     return {reply.code, reply.ticket, reply.index, leader_info(), explain_now(reply.code)};
   return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason)};

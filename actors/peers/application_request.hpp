@@ -22,6 +22,22 @@ query_result application_reply(const query&);
 template <class Request>
 using application_answer_to = decltype(application_reply(std::declval<const Request&>()));
 
+/// Returns the key hash that selects the partition of a request. `any_key`: the request names its partition.
+template <class Request>
+std::uint32_t routing_key(const Request& request) noexcept {
+  if constexpr (std::is_same_v<Request, checkpoint>) {
+    return any_key;
+  } else if constexpr (std::is_same_v<Request, propose_batch>) {
+    if (!request.partition)
+      for (const auto& each : request.entries)
+        if (each.key_hash != any_key)
+          return each.key_hash;
+    return any_key;
+  } else {
+    return request.partition ? any_key : request.key_hash;
+  }
+}
+
 /// Returns the answer that refuses a request. Each entry of a batch has the same result.
 template <class Request>
 application_answer_to<Request> refusal_of(const Request& request, status code, node_info leader, std::string reason) {

@@ -20,10 +20,14 @@ struct node_introduced {
   node_info peer; ///< Without its disk. Port 0: the address is unknown.
 };
 
+/// Time of the last message from a node. `time_point::min()`: none.
+using heard_time = std::atomic<time_point>;
+
 struct linked_node {
   peer_link link;
   endpoint address;    ///< Last known address.
   bool member = false; ///< True for members of the roster and for the first members.
+  std::shared_ptr<heard_time> heard = std::make_shared<heard_time>(time_point::min());
 };
 
 using introduction_receiver = cafx::typed<void(node_introduced)>;
@@ -67,6 +71,15 @@ public:
     auto table = get();
     auto found = table->find(without_disk(id));
     return found != table->end() ? found->second.link : peer_link{};
+  }
+
+  /// Records the arrival of a message. Returns false if the node has no link.
+  [[nodiscard]] bool note_heard(node_id id, time_point now) const {
+    auto table = get();
+    auto found = table->find(without_disk(id));
+    if (found != table->end())
+      found->second.heard->store(now, std::memory_order_relaxed);
+    return found != table->end();
   }
 
   /// True for members of the roster and, before there is one, for the first members. Other nodes may only ask to join.

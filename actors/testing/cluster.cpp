@@ -217,7 +217,7 @@ cluster::slot& cluster::slot_of(std::size_t number) {
   return *slots_.at(number - 1);
 }
 
-raft_config cluster::config_of(std::size_t number) const {
+raft_config cluster::config_of(node_number number) const {
   raft_config config;
   config.node_name = "n" + std::to_string(number);
   config.node_id = number;
@@ -242,7 +242,7 @@ raft_config cluster::config_of(std::size_t number) const {
   return config;
 }
 
-raft_parts cluster::parts_of(std::size_t number) const {
+raft_parts cluster::parts_of(node_number number) const {
   raft_parts parts;
   parts.wal = slot_of(number).log;
   parts.transport = in_process_transport(network);
@@ -256,7 +256,7 @@ raft_parts cluster::parts_of(std::size_t number) const {
   return parts;
 }
 
-result<raft_actor> cluster::start(std::size_t number) {
+result<raft_actor> cluster::start(node_number number) {
   auto& own = slot_of(number);
   require(!own.handle, "node " + std::to_string(number) + " does not run");
   own.lines = std::make_shared<delivered>();
@@ -296,19 +296,19 @@ std::size_t cluster::add_node() {
   return slots_.size();
 }
 
-operation_result cluster::stop(std::size_t number) {
+operation_result cluster::stop(node_number number) {
   require(is_up(number), "node " + std::to_string(number) + " runs");
   auto answer = await(ask<operation_result>(node(number), kommander::stop{}));
   slot_of(number).handle = raft_actor{};
   return answer;
 }
 
-void cluster::crash(std::size_t number) {
+void cluster::crash(node_number number) {
   caf::anon_send_exit(std::exchange(slot_of(number).handle, {}), caf::exit_reason::kill);
   scheduler.settle();
 }
 
-bool cluster::is_up(std::size_t number) const {
+bool cluster::is_up(node_number number) const {
   return static_cast<bool>(slot_of(number).handle);
 }
 
@@ -320,15 +320,15 @@ std::vector<std::size_t> cluster::up() const {
   return result;
 }
 
-raft_actor cluster::node(std::size_t number) const {
+raft_actor cluster::node(node_number number) const {
   return slot_of(number).handle;
 }
 
-void cluster::set_log(std::size_t number, wal_factory log) {
+void cluster::set_log(node_number number, wal_factory log) {
   slot_of(number).log = std::move(log);
 }
 
-void cluster::replace_disk(std::size_t number, wal_factory log) {
+void cluster::replace_disk(node_number number, wal_factory log) {
   require(!is_up(number), "node " + std::to_string(number) + " does not run");
   auto& own = slot_of(number);
   own.log = std::move(log);
@@ -346,7 +346,7 @@ void cluster::send_later(caf::strong_actor_ptr receiver, caf::message request,
                  }});
 }
 
-pending_ptr<propose_result> cluster::propose_later(std::size_t number, partition_id partition, std::string type,
+pending_ptr<propose_result> cluster::propose_later(node_number number, partition_id partition, std::string type,
                                                    std::string payload,
                                                    std::function<void(const propose_result&)> answered) {
   auto answer = std::make_shared<pending<propose_result>>();

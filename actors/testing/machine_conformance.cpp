@@ -129,7 +129,7 @@ void copy_state(subject& from, subject& to, log_index index, std::size_t part_by
   caf::anon_send(from.machine().full, end_export{first, 1});
 }
 
-/// Moves all keys of the first partition to the second one of the same node.
+/// Copies the moving keys of the first partition to the second one of the same node.
 void move_keys(subject& node, const moving_state& what, std::size_t part_bytes, log_index& index) {
   bytes cursor;
   std::uint64_t offset = 0;
@@ -153,6 +153,7 @@ void equal_entries_give_equal_states(const fixture& with) {
   one.open(first);
   other.open(first);
   one.apply(1, with.entries, 1);
+  expect(one.state() != other.state(), "the entries change no answer: add fixture.questions that show their effect");
   other.apply(1, with.entries, with.entries);
   expect(one.state() == other.state(), "two nodes with the same entries give different answers");
 }
@@ -230,6 +231,34 @@ void keys_move(const fixture& with) {
   expect(one.state(second) == before, "the target has lost data when the source deleted them");
 }
 
+/// The first range has one key hash, which no key of a test is likely to have. The others are the rest, in halves.
+void only_the_keys_of_a_range_move(const fixture& with) {
+  subject one{with, 1};
+  if (!one.machine().divisible)
+    return;
+  one.open(first);
+  one.open(second);
+  auto empty = one.state(second);
+  one.apply(1, with.entries);
+  auto before = one.state();
+  log_index source_index{with.entries};
+  log_index target_index;
+  operation_id operation;
+  auto move = [&](hash_range keys) {
+    moving_state what{++operation, first, second, true, keys, false};
+    move_keys(one, what, 64, target_index);
+    one.ask<applied>(one.machine().divisible, drop_range{what, first, ++source_index});
+  };
+  move({key_hash_max, key_hash_max});
+  expect(one.state(second) == empty, "`save` or `export_range` copies keys outside of the range that moves");
+  expect(one.state() == before, "`forget` or `drop_range` deletes keys outside of the range that has moved");
+  move({key_hash_max / 2, key_hash_max - 1});
+  move({0, key_hash_max / 2 - 1});
+  expect(one.state(second) == before,
+         "after the keys have moved in two halves, the target has other data than the source had");
+  expect(one.state() == empty, "after the keys have moved in two halves, the source still has data");
+}
+
 void a_dropped_partition_leaves_no_data(const fixture& with) {
   subject one{with, 1};
   if (!one.machine().drops)
@@ -247,6 +276,8 @@ void a_dropped_partition_leaves_no_data(const fixture& with) {
 machine_conformance_case make_case(std::string name, void (*run)(const fixture&)) {
   return {std::move(name), [run](const fixture& with) -> std::string {
             try {
+              expect(with.system && with.start && with.clear && with.make_entry,
+                     "the fixture is incomplete: set system, start, clear and make_entry");
               with.clear();
               run(with);
               return {};
@@ -266,6 +297,7 @@ std::vector<machine_conformance_case> machine_conformance_cases() {
     make_case("an aborted import has no effect", an_aborted_import_has_no_effect),
     make_case("a dropped partition leaves no data", a_dropped_partition_leaves_no_data),
     make_case("keys move to another partition and back", keys_move),
+    make_case("only the keys of a range move", only_the_keys_of_a_range_move),
   };
 }
 

@@ -163,8 +163,8 @@ void ask(Self* self, const Handle& receiver, Request request, Success success, F
 }
 
 /// Returns a listener that calls `handler` with each event of type `Event`, one after the other, on a thread of CAF. The
-/// handler must not block, so it cannot use `call`. The listener ends with the last node that it is subscribed to. Put it
-/// into `raft_parts::listeners` to miss no event.
+/// handler must not block, so it cannot use `call`. The listener ends with the last node that it is subscribed to. Pass it
+/// to `spawn_raft` to miss no event.
 template <class Event, class Handler>
 event_listener listen(caf::actor_system& system, Handler handler) {
   return detail::spawn_listener(system, typeid(Event),

@@ -34,6 +34,7 @@ struct client_config {
   std::chrono::milliseconds connect_timeout{1000};    ///< Maximum duration of one attempt to connect.
   std::chrono::milliseconds reconnect_delay{200};     ///< Time between two attempts.
   std::uint64_t seed = 0; ///< Seed of the session ids; must be unique among all clients. 0: from the operating system.
+  std::chrono::milliseconds roster_interval{1000}; ///< Time between two searches for new members, at least 1 ms.
 };
 
 /// Appends entries to the log of the partition that owns `key`: exactly once, even if nodes fail or keys move. Several

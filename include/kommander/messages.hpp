@@ -48,16 +48,18 @@ struct leader_result {
 
 /// Asks for permission to read this node's state machine. With policy `leader` or `follower`, a read after `success`
 /// sees every write that was acknowledged before this request (linearizable). The request appends no entry. Without
-/// `success`, repeat it on this or another node.
+/// `success`, repeat it on this or another node. A node without a replica answers `not_hosted`: use `query` there.
 struct read_barrier {
-  partition_id partition;
+  partition_id partition = {};              ///< Unset: the owner of `key_hash`.
   read_policy policy = read_policy::leader; ///< Replicas that may answer.
   generation expected_generation = {};      ///< As in `propose`.
   std::uint32_t key_hash = any_key;         ///< As in `propose`: a former owner of the key refuses the read.
+  bool forward = true;                      ///< True if a follower asks its leader, also with policy `leader`.
+  std::chrono::milliseconds timeout{0};     ///< Maximum time until the answer. 0, and at most: `proposal_timeout`.
 };
 
-/// `node_is_not_leader`: not or no longer the leader, with policy `leader`. `transfer_in_progress`: this node hands
-/// over. `proposal_timeout`: no leader was confirmed in time. `proposal_queue_full`: too many reads wait.
+/// `node_is_not_leader`, `transfer_in_progress`: this node does not lead, with policy `leader` and without `forward`.
+/// `proposal_timeout`: no leader was confirmed in time. `proposal_queue_full`: too many reads wait.
 struct read_result {
   status code = status::errored;
   log_index index;    ///< Last applied index on this node. 0 without success.
@@ -69,7 +71,8 @@ struct read_result {
 /// and only the leader accepts the request.
 struct transfer_leadership {
   partition_id partition;
-  node_id target;
+  node_id target = {};
+  std::chrono::milliseconds timeout{0}; ///< Maximum time until the answer; the transfer may continue. 0: until its end.
 };
 
 /// Gives up the leadership without a successor. Only for the leader.
@@ -231,11 +234,20 @@ struct change_result {
 /// Returns the members that this node knows. Each change is also an event, `partition_map_changed`.
 struct get_membership {};
 
+/// Another member, as this node sees it.
+struct peer_contact {
+  node_info node;
+  bool suspected = false;                  ///< True if it does not answer, or is declared dead.
+  bool heard = false;                      ///< True if it has sent a message since the start of this node.
+  std::chrono::milliseconds silent_for{0}; ///< Time since its last message of any kind. 0 unless `heard`.
+};
+
 struct membership {
-  node_info self;                ///< This node.
-  cluster_roster roster;         ///< Version 0: not known yet.
-  std::vector<node_id> suspects; ///< Members that do not answer, as this node sees it.
-  std::vector<node_id> dead;     ///< Members declared dead, as this node sees it.
+  node_info self;                       ///< This node.
+  cluster_roster roster;                ///< Version 0: not known yet.
+  std::vector<node_id> suspects;        ///< Members that do not answer, as this node sees it.
+  std::vector<node_id> dead;            ///< Members declared dead, as this node sees it.
+  std::vector<peer_contact> peers = {}; ///< All other members, with their names.
 };
 
 /// `stay` withdraws a `leave` that is not complete.
@@ -361,6 +373,7 @@ struct peer_status {
   catch_up_state state = catch_up_state::probing;       ///< State of the replication.
   snapshot_progress snapshot = snapshot_progress::none; ///< State of the snapshot transfer.
   std::uint64_t snapshot_bytes = 0;                     ///< Sent bytes of the current snapshot.
+  std::string name = {};                                ///< Name of the peer. Empty: not known.
 };
 
 /// Load of a partition.

@@ -3,7 +3,12 @@
 /// Any node takes these requests. It passes a proposal, a decision, a checkpoint or a query on to the leader of the
 /// partition, and repeats it where that has no second effect. The fields `forward` and `timeout` change this:
 ///  - `forward`: false if only the node that receives the request may answer. If it does not lead: `node_is_not_leader`.
-///  - `timeout`: maximum time until the answer, if `forward` is true. 0: `proposal_timeout`.
+///  - `timeout`: maximum time until the answer. 0: `proposal_timeout`, which also limits each single attempt.
+///
+/// A request names its `partition`, or its key in `key_hash`, or both:
+///  - Only the key: the node finds the partition that owns it. While the key moves, a forwarded request waits for it.
+///  - Both: the partition answers `partition_moved` unless it owns the key.
+///  - Neither: the request goes to partition 0.
 #pragma once
 
 #include <chrono>
@@ -50,14 +55,14 @@ public:
 /// answers. If the answer is no longer known, the result is `session_expired`. If a client may repeat its first request
 /// after more than an hour, that request must be safe to apply twice.
 struct propose {
-  partition_id partition; ///< Partition that receives the entries.
-  std::string type;       ///< Name that the application gives to the entries; 0 to 255 bytes.
-  payload_list payloads;  ///< At least one payload, each with up to `payload_bytes_max` bytes.
+  partition_id partition = {}; ///< Partition that receives the entries. Unset: the owner of `key_hash`.
+  std::string type = {};       ///< Name that the application gives to the entries; 0 to 255 bytes.
+  payload_list payloads;       ///< At least one payload, each with up to `payload_bytes_max` bytes.
   /// False: the entries wait for `commit_proposal` or `rollback_proposal` with the ticket of the result, also after a
   /// change of leaders. Only committed ones reach a state machine. Later proposals do not wait for them.
   bool auto_commit = true;
   generation expected_generation = {};        ///< If set: `partition_moved` unless it is the current one.
-  std::uint32_t key_hash = any_key;           ///< `route_key` of the key: `partition_moved` if it belongs elsewhere.
+  std::uint32_t key_hash = any_key;           ///< `route_key` of the key that the entries change.
   client_id client = {};                      ///< Id of the client's session. 0: a retry may be applied twice.
   std::uint64_t sequence = 0;                 ///< Number of the proposal in the session, from 1.
   std::chrono::milliseconds decide_within{0}; ///< Manual proposal: time until its rollback without a decision. 0: none.
@@ -85,7 +90,7 @@ struct batch_entry {
 /// Several proposals in one request. They are appended in this order, each with its own ticket, index and result. If
 /// one is refused, the others continue.
 struct propose_batch {
-  partition_id partition;
+  partition_id partition = {}; ///< Unset: the owner of the first key. It refuses the keys of other partitions.
   std::vector<batch_entry> entries;
   client_id client = {};
   std::uint64_t sequence = 0; ///< With a client: sequence of the first of up to 64 entries. The others follow.
@@ -102,19 +107,21 @@ struct propose_batch_result {
 /// repeated decision succeeds with the index of the first one. The opposite decision gets `errored`. An unknown ticket,
 /// or one decided more than 4,096 decisions ago, gets `proposal_not_found`.
 struct commit_proposal {
-  partition_id partition;
+  partition_id partition = {}; ///< Unset: the owner of `key_hash`.
   hlc_timestamp ticket;
   bool forward = true;                  ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
+  std::uint32_t key_hash = any_key;     ///< As in the proposal. Only needed without `partition`.
 };
 
 /// Rolls a manual proposal back: its entries never reach a state machine. It also removes the committed entry at which
 /// the leader's state machine has thrown. No state machine then receives it, on any node, also after restarts.
 struct rollback_proposal {
-  partition_id partition;
+  partition_id partition = {}; ///< Unset: the owner of `key_hash`.
   hlc_timestamp ticket;
   bool forward = true;                  ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
+  std::uint32_t key_hash = any_key;     ///< As in the proposal. Only needed without `partition`.
 };
 
 /// Declares that the application no longer needs earlier entries. Every node may compact them, and delivery after a
@@ -129,8 +136,8 @@ struct checkpoint {
 /// the answer includes every write that was acknowledged before the request (linearizable). The request appends no
 /// entry, so it can always be repeated.
 struct query {
-  partition_id partition;
-  bytes payload;                            ///< Question, in a format of the application.
+  partition_id partition = {};              ///< Unset: the owner of `key_hash`.
+  bytes payload = {};                       ///< Question, in a format of the application.
   read_policy policy = read_policy::leader; ///< Replicas that may answer.
   generation expected_generation = {};      ///< As in `propose`.
   std::uint32_t key_hash = any_key;         ///< As in `propose`.

@@ -156,9 +156,9 @@ discovery_ptr dns_discovery(dns_options options, transport_ptr net = {});
 
 /// Components of a node besides its settings.
 struct raft_parts {
-  wal_factory wal;            ///< Write-ahead log, e.g. `rocksdb_wal(path)`.
-  transport_ptr transport;    ///< Transport between nodes, e.g. `middleman_transport()`.
-  static_discovery bootstrap; ///< First members. Empty, and no `discovery`: a cluster of one node.
+  wal_factory wal;                 ///< Write-ahead log, e.g. `rocksdb_wal(path)`.
+  transport_ptr transport;         ///< Transport between nodes, e.g. `middleman_transport()`.
+  static_discovery bootstrap = {}; ///< First members. Empty, and no `discovery`: a cluster of one node.
   /// Finds contacts while the node runs. Null: none. A node with an empty log and no members in `bootstrap` joins an
   /// existing cluster through these contacts, and waits until it finds one. It never starts a new cluster: for that,
   /// name the first members in `bootstrap`. Contacts without an id are ignored.
@@ -179,7 +179,9 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
 
 /// The same with the usual parts: a log in `data_dir`, the transport over TCP, and the members in the settings
 /// `initial_members` or `join`. The node's own entry there gives its address, unless `host` and `port` are set.
-result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine);
+/// `listeners`, for example from `listen`, are subscribed before the node starts.
+result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
+                              std::vector<event_listener> listeners = {});
 
 // -- clients ------------------------------------------------------------------------------------------------------
 

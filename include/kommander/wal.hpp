@@ -125,6 +125,11 @@ public:
 
   /// Returns the number of syncs by `write` since the log was opened.
   [[nodiscard]] virtual std::uint64_t sync_count() const noexcept = 0;
+
+  /// Returns the time in all syncs since the log was opened, for metrics. 0: the log cannot tell syncs from writes.
+  [[nodiscard]] virtual duration sync_time() const noexcept {
+    return {};
+  }
 };
 
 /// Opens a log. `spawn_raft` calls it once, on the caller's thread.

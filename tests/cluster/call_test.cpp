@@ -157,6 +157,29 @@ CAF_TEST(a request to join ends with a reason if a first member is missing) {
   call(*node, stop{});
 }
 
+CAF_TEST(a listener from before the start receives the first event) {
+  auto first = std::make_shared<std::promise<void>>();
+  auto listener = listen<restore_started>(system, [first](const restore_started& event) {
+    if (!event.partition)
+      first->set_value();
+  });
+  raft_config settings;
+  settings.data_dir = directory / "data";
+  auto node = spawn_raft(system, settings, system.spawn(accept_all), {listener});
+  CAF_REQUIRE(node);
+  CAF_CHECK(first->get_future().wait_for(std::chrono::minutes{1}) == std::future_status::ready);
+  call(*node, stop{});
+}
+
+CAF_TEST(the metrics have the time in the syncs of the default log) {
+  auto node = start();
+  CAF_REQUIRE(node && call(*node, propose{p, "T", "x"}));
+  auto text = call(*node, get_metrics{})->text;
+  std::string name = "\nkommander_wal_sync_seconds_total ";
+  CAF_CHECK(std::stod(text.substr(text.find(name) + name.size())) > 0);
+  call(*node, stop{});
+}
+
 CAF_TEST(a batch fails if none of its entries succeeds) {
   auto entry_with = [](status code) { return propose_result{code, {}, {}, {}, {}}; };
   auto full = entry_with(status::proposal_queue_full);

@@ -22,6 +22,21 @@ std::string words_of(word_cluster& x, std::size_t number, const std::string& key
   return std::string{answer.answer.view()};
 }
 
+propose word_for(const std::string& key, const std::string& word) {
+  return {.type = key, .payloads = word, .key_hash = route_key(key)};
+}
+
+std::string words_by_key(word_cluster& x, std::size_t number, const std::string& key) {
+  auto answer = x.call(number, query{.payload = bytes::copy(key), .key_hash = route_key(key)});
+  return answer ? std::string{answer->answer.view()} : answer.error().message;
+}
+
+template <class Answer>
+bool fails_with(const result<Answer>& answer, status code, const std::string& words) {
+  CAF_MESSAGE((answer ? "success" : answer.error().message));
+  return !answer && answer.error().code == code && answer.error().message.find(words) != std::string::npos;
+}
+
 } // namespace
 
 CAF_TEST(each node takes each request of an application) {
@@ -208,6 +223,7 @@ CAF_TEST(errors name a removed member) {
   auto gone = nodes.call(1, get_status{.node = node_id{3}});
   CAF_REQUIRE(!gone);
   CAF_CHECK(gone.error().message.starts_with("there is no status of " + nodes.config_of(3).node_name + ":"));
+  CAF_CHECK(gone.error().code == status::member_not_found);
 }
 
 CAF_TEST(a negative timeout and the status of an unknown partition are errors) {
@@ -231,4 +247,157 @@ CAF_TEST(a node with a failed replica passes queries on) {
   CAF_CHECK(x.call(x.leader_of(p), propose{p, "a", "x"}).ok());
   x.wait_until([&] { return !x.call(broken, get_partition_status{p})->failure.empty(); }, "the replica fails");
   CAF_CHECK_EQUAL(words_of(x, broken, "a"), "x ");
+}
+
+CAF_TEST(the reason of a refusal reaches each attempt and each kind of proposal) {
+  word_cluster x;
+  const std::string reason = "the word is forbidden";
+  CAF_CHECK_EQUAL(x.get<propose_result>(1, propose{p, "a", {bytes{"forbidden"}, bytes{"x"}}}).reason, reason);
+  auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false})->ticket;
+  propose once{.partition = p, .payloads = "forbidden", .client = client_id{7}, .sequence = 1};
+  for (auto attempt = 0; attempt < 3; ++attempt) {
+    if (attempt == 2)
+      x.crash(x.leader_of(p));
+    CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), once).reason, reason);
+    CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), commit_proposal{p, ticket}).reason, reason);
+  }
+  CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), propose{p, "a", "x"}).reason, "");
+}
+
+// -- requests with only a key -----------------------------------------------------------------------------------------
+
+CAF_TEST(a key selects the partition of each kind of request) {
+  word_cluster x{{.partitions = 4}};
+  for (std::string key : {"a", "b", "c", "d", "e", "f"}) {
+    auto key_hash = route_key(key);
+    auto owner = x.call(1, get_partition_map{})->route(key_hash)->id;
+    CAF_CHECK(x.call(1, word_for(key, "1")));
+    CAF_CHECK(x.call(2, propose_batch{.entries = {{.type = key, .payload = bytes{"2"}, .key_hash = key_hash}}}));
+    auto manual = word_for(key, "3");
+    manual.auto_commit = false;
+    manual.forward = false;
+    auto ticket = x.call(x.leader_of(owner), manual)->ticket;
+    auto last = x.call(3, commit_proposal{.ticket = ticket, .key_hash = key_hash})->index;
+    CAF_CHECK(x.call(1, query{owner, bytes::copy(key)})->answer.view() == "1 2 3 ");
+    CAF_CHECK_EQUAL(words_by_key(x, 2, key), "1 2 3 ");
+    CAF_CHECK(x.call(3, read_barrier{.key_hash = key_hash})->index == last);
+  }
+}
+
+CAF_TEST(the leader charges a proposal with a key only once) {
+  word_cluster x;
+  auto leads = x.leader_of(p);
+  x.lose<append_request>();
+  auto open = x.ask<propose_result>(x.node(leads), word_for("a", "x"));
+  x.scheduler.settle();
+  CAF_CHECK_EQUAL(x.get<node_status>(leads, get_status{}).queued_entries, 1u);
+  x.lose<>();
+  CAF_CHECK_EQUAL(x.await(open).reason, "");
+}
+
+CAF_TEST(a key without an owner and an invalid key hash are refused) {
+  word_cluster x;
+  CAF_REQUIRE(x.call(1, remove_partition{p, true}));
+  CAF_CHECK(fails_with(x.call(1, word_for("a", "x")), status::unknown_partition, "no partition owns"));
+  CAF_CHECK(
+    fails_with(x.call(1, query{.payload = {}, .key_hash = key_hash_max + 1}), status::invalid_argument, "route_key"));
+  CAF_CHECK(fails_with(x.call(1, remove_partition{}), status::invalid_argument, "partition 0 has the partition map"));
+}
+
+/// Without faults, each word succeeds. With them, its outcome tells how often it may be there.
+CAF_TEST(words follow their keys through a split and a merge) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    word_cluster x{{.seed = seed}};
+    auto rate = seed % 2 == 0 ? 0.05 : 0;
+    x.network->set_faults({.loss = rate, .duplication = rate, .reordering = rate, .delay_max = 10ms});
+    std::vector<testing::pending_ptr<propose_result>> written;
+    for (change_partitions change : std::vector<change_partitions>{
+           split_partition{.source = p, .target = partition_id{2}}, merge_partitions{p, partition_id{2}}}) {
+      auto changed = x.ask<change_result>(x.node(1), change);
+      for (auto i = 0; i < 100; ++i, x.scheduler.run_for(10ms))
+        written.push_back(
+          x.ask<propose_result>(x.node(1 + written.size() % 3), word_for(std::to_string(written.size()), "x")));
+      CAF_CHECK(x.await(changed).code == status::success || rate > 0);
+    }
+    for (const auto& each : written)
+      CAF_CHECK(x.await(each).code == status::success || rate > 0);
+    x.network->set_faults({});
+    x.scheduler.run_for(30s);
+    for (std::size_t i = 0; i < written.size(); ++i) {
+      auto words = words_by_key(x, 1, std::to_string(i));
+      auto told = outcome(written[i]->value->code);
+      auto is_applied = told == proposal_outcome::unknown ? !words.empty() : told == proposal_outcome::applied;
+      CAF_CHECK_EQUAL(words, is_applied ? "x " : "");
+    }
+  }
+}
+
+CAF_TEST(a proposal with a lost answer does not follow a key that moves without its sessions) {
+  word_cluster x;
+  auto leads = x.leader_of(p);
+  std::size_t asker = 1;
+  while (asker == leads || asker == x.leader_of(system_partition))
+    ++asker;
+  x.network->lose([=](const raft_message& message) {
+    return message.to == node_id{asker} && std::holds_alternative<node_answer>(message.body);
+  });
+  auto order = word_for("a", "x");
+  order.timeout = 60s;
+  auto answer = x.ask<propose_result>(x.node(asker), order);
+  x.wait_until([&] { return words_of(x, leads, "a") == "x "; }, "the word is applied");
+  CAF_REQUIRE(x.call(leads, split_partition{.source = p, .boundary = order.key_hash, .application_moves_data = true}));
+  x.scheduler.run_for(5s);
+  x.lose<>();
+  CAF_CHECK(outcome(x.await(answer).code) != proposal_outcome::not_applied);
+  CAF_CHECK_EQUAL(words_by_key(x, leads, "a"), ""); // the new owner has not applied it again
+}
+
+// -- timeouts and names -----------------------------------------------------------------------------------------------
+
+CAF_TEST(a read barrier at a follower asks the leader unless it must not ) {
+  word_cluster x;
+  auto written = x.call(x.leader_of(p), propose{p, "a", "x"});
+  CAF_CHECK(x.call(x.follower(), read_barrier{.partition = p, .timeout = 5s})->index >= written->index);
+  CAF_CHECK(fails_with(x.call(x.follower(), read_barrier{.partition = p, .forward = false}), status::node_is_not_leader,
+                       written->leader.name + " leads it"));
+}
+
+CAF_TEST(requests without forwarding and transfers end after their own time) {
+  word_cluster x;
+  auto leads = x.call(1, get_leader{p})->leader.id;
+  node_id target{x.follower()};
+  x.lose<append_request, heartbeat, timeout_now>();
+  auto is_late = [&](auto request) {
+    request.timeout = 40ms;
+    return fails_with(x.call(leads, request), status::proposal_timeout, "within 40 ms");
+  };
+  CAF_CHECK(is_late(propose{.partition = p, .type = "a", .payloads = "x", .forward = false}));
+  CAF_CHECK(is_late(read_barrier{p}));
+  CAF_CHECK(is_late(transfer_leadership{p, target}));
+}
+
+CAF_TEST(a transfer through a follower succeeds directly after another one) {
+  word_cluster x;
+  x.network->set_faults({.delay_max = 10ms});
+  for (std::size_t i = 0; i < 20; ++i)
+    CAF_CHECK_EQUAL(x.get<operation_result>(i % 3 + 1, transfer_leadership{p, node_id{i % 3 + 1}}).reason, "");
+}
+
+CAF_TEST(each node tells by name when it last heard each peer) {
+  word_cluster x;
+  x.scheduler.run_for(5s);
+  for (std::size_t asked = 1; asked <= 3; ++asked) {
+    auto peers = x.call(asked, get_status{{p}, node_id{x.leader_of(p)}})->partitions.at(0).peers;
+    CAF_CHECK_EQUAL(peers.at(0).name, x.config_of(peers.at(0).peer).node_name);
+  }
+  x.isolate(3);
+  x.scheduler.run_for(20s);
+  auto peers = x.call(1, get_membership{})->peers;
+  CAF_REQUIRE_EQUAL(peers.size(), 2u);
+  CAF_CHECK(peers[0].node.name == "n2" && peers[0].heard && !peers[0].suspected
+            && peers[0].silent_for < 5s); // virtual time
+  CAF_CHECK(peers[1].node.name == "n3" && peers[1].heard && peers[1].suspected && peers[1].silent_for >= 20s);
+  CAF_CHECK(!x.call(3, propose{p, "a", "x"}));
+  CAF_CHECK_NOT_EQUAL(x.call(3, get_metrics{})->text.find("\nkommander_unanswered_forwards_total 1\n"),
+                      std::string::npos);
 }

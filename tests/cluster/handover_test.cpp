@@ -41,7 +41,7 @@ std::vector<status> answers_of(virtual_cluster& cluster, std::size_t number) {
   auto leads = cluster.await(cluster.ask<leader_result>(node, is_leader{p}));
   auto known = cluster.await(cluster.ask<leader_result>(node, get_leader{p}));
   auto waited = cluster.await(cluster.ask<leader_result>(node, wait_for_leader{p, 0ms, 0ms}));
-  auto read = cluster.await(cluster.ask<read_result>(node, read_barrier{p}));
+  auto read = cluster.await(cluster.ask<read_result>(node, read_barrier{.partition = p, .forward = false}));
   auto written = cluster.propose(number, p, "x");
   for (const auto& x : {leads.leader, known.leader, waited.leader, read.leader, written.leader})
     CAF_CHECK(!x.id || leads.code == status::success);

@@ -19,7 +19,7 @@ std::size_t another(std::size_t node) {
 }
 
 pending_ptr<read_result> read_later(virtual_cluster& cluster, std::size_t node, read_policy policy) {
-  return cluster.ask<read_result>(cluster.node(node), read_barrier{p, policy});
+  return cluster.ask<read_result>(cluster.node(node), read_barrier{.partition = p, .policy = policy, .forward = false});
 }
 
 read_result read(virtual_cluster& cluster, std::size_t node, read_policy policy) {

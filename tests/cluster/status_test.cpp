@@ -98,6 +98,17 @@ CAF_TEST(the status counts the lag of a follower and the uncommitted entries) {
   cluster.await(doubtful);
 }
 
+CAF_TEST(a new leader does not count its whole log as the lag of a dead follower) {
+  for (auto i = 0; i < 10; ++i)
+    CAF_REQUIRE(cluster.propose(leader, p, "x").code == status::success);
+  cluster.crash(leader);
+  auto next = cluster.leader_of(p);
+  cluster.scheduler.run_for(5s);
+  auto peers = cluster.call(next, get_partition_status{p})->peers;
+  for (const auto& peer : peers)
+    CAF_CHECK_EQUAL(peer.lag, peer.peer == node_id{leader} ? 1u : 0u);
+}
+
 CAF_TEST(a listener gets the status at once and then in its interval) {
   auto to = std::make_shared<dashboard>();
   subscribe(to);

@@ -4,6 +4,11 @@
 
 #include <kommander/kommander.hpp>
 #include <kommander/testing/cluster.hpp>
+#include <kommander/testing/machine_conformance.hpp>
+
+#include <filesystem>
+
+#include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
 
@@ -35,9 +40,15 @@ CAF_TEST(the examples of the reference work) {
   CAF_CHECK_EQUAL(pieces_of(*node, "apples"), "26");
   CAF_CHECK(forget_the_past(*node));
   CAF_CHECK(split_stock(*node) == partition_id{2});
+  CAF_CHECK_EQUAL(pieces_of(*node, "apples") + " " + pieces_of(*node, "pears"), "26 20");
   CAF_CHECK(call(*node, stop{}));
 }
 
-CAF_TEST(the test of the reference passes) {
+CAF_TEST(the tests of the reference pass) {
+  test::temporary_directory directory;
   test_stock();
+  test_snapshot(directory / "snapshot");
+  app_config config;
+  caf::actor_system system{config};
+  CAF_CHECK_EQUAL(check_stock(system, directory / "cases"), "");
 }

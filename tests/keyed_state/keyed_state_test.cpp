@@ -24,16 +24,28 @@ struct plain_config : caf::actor_system_config {
   }
 };
 
-} // namespace
+struct forgets_all : word_list {
+  void forget(const key_set&) override {
+    values.clear();
+  }
+};
 
-CAF_TEST(it passes the conformance cases for state machines) {
+struct saves_all : word_list {
+  void save(const key_set&, const writer& put) const override {
+    word_list::save({}, put);
+  }
+};
+
+/// Returns the errors of all conformance cases.
+template <class State>
+std::string violations_of() {
   test::temporary_directory directory;
   plain_config config;
   caf::actor_system system{config};
   testing::machine_conformance_fixture with;
   with.system = &system;
   with.start = [&](caf::actor_system& home, std::size_t number) {
-    return spawn_keyed_state<word_list>(home, {.folder = directory / std::to_string(number), .save_every = 10});
+    return spawn_keyed_state<State>(home, {.folder = directory / std::to_string(number), .save_every = 10});
   };
   with.clear = [&] {
     for (const auto* number : {"1", "2"})
@@ -47,10 +59,22 @@ CAF_TEST(it passes the conformance cases for state machines) {
   };
   for (auto key = 0; key < 7; ++key)
     with.questions.emplace_back("key" + std::to_string(key));
-  for (const auto& each : testing::machine_conformance_cases()) {
-    CAF_MESSAGE(each.name);
-    CAF_CHECK_EQUAL(each.run(with), "");
-  }
+  std::string errors;
+  for (const auto& each : testing::machine_conformance_cases())
+    errors += each.run(with);
+  return errors;
+}
+
+} // namespace
+
+CAF_TEST(it passes the conformance cases for state machines) {
+  CAF_CHECK_EQUAL(violations_of<word_list>(), "");
+}
+
+CAF_TEST(the conformance cases find a state that ignores its set of keys) {
+  CAF_CHECK_EQUAL(violations_of<forgets_all>(),
+                  "`forget` or `drop_range` deletes keys outside of the range that has moved");
+  CAF_CHECK_EQUAL(violations_of<saves_all>(), "`save` or `export_range` copies keys outside of the range that moves");
 }
 
 CAF_TEST(logs are compacted and new nodes get the data) {

@@ -137,8 +137,10 @@ result<done> segment_store::write(segment_batch& batch, std::string head, std::u
   std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};
   if (auto error = disk_->write(*active_->file, parts, active_->end); error != 0)
     return failed(*active_->file, "written", error);
+  auto begun = std::chrono::steady_clock::now();
   if (auto error = options_.sync_writes ? disk_->sync(*active_->file) : 0; error != 0)
     return failed(*active_->file, "synced", error);
+  sync_time_ = sync_time() + std::chrono::ceil<duration>(std::chrono::steady_clock::now() - begun);
   active_->written = written;
   return done{};
 }

@@ -62,6 +62,11 @@ public:
     return has_failed_;
   }
 
+  /// Returns the time in the syncs of all batches. Any thread may call it.
+  [[nodiscard]] duration sync_time() const noexcept {
+    return sync_time_.load(std::memory_order_relaxed);
+  }
+
   result<std::optional<bytes>> get(std::string_view key) override;
   result<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
   result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead) override;
@@ -97,6 +102,7 @@ private:
   const segment_wal_options options_;
   const std::shared_ptr<segment_disk> disk_;
   file_ptr directory_;
+  std::atomic<duration> sync_time_{};
   segment_ptr active_; ///< Segment for the next batch. Null: the next batch begins a new one.
   std::vector<segment_ptr> unused_;
   std::uint64_t next_sequence_ = 1;

@@ -25,6 +25,10 @@ public:
   result<done> drop(partition_id partition) override;
   result<done> set_metadata(const std::string& key, const std::string& value) override;
 
+  [[nodiscard]] duration sync_time() const noexcept override {
+    return store_->sync_time();
+  }
+
 private:
   segment_log(const std::string& path, directory_lock lock) : disk_log{path}, lock_{std::move(lock)} {
     // nop

@@ -114,6 +114,7 @@ void node_impl::on_map_update(const map_update& update) {
   if (phase_ != node_phase::running || !update.map || !hosting_.follow(update.map))
     return;
   parts_.links->set_map(update.map);
+  key_owners_ = routing_table{*update.map};
   learn_cluster(update.map->cluster);
   learn_format(update.map->format);
   if (!listeners_.empty())

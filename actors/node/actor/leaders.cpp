@@ -56,6 +56,8 @@ leader_result node_impl::on_is_leader(const is_leader& query) const {
 
 /// Passes a transfer with a target on to the leader on another node.
 caf::result<operation_result> node_impl::on_transfer(const transfer_leadership& transfer) {
+  if (transfer.timeout.count() != 0 && phase_ == node_phase::running)
+    return within_timeout(transfer, "the leadership transfer of partition " + to_string(transfer.partition));
   const auto* known = leadership_.find(transfer.partition);
   auto is_led_elsewhere = known != nullptr ? known->leader != parts_.self.id // or the leader is not known yet
                                            : placed_elsewhere(transfer.partition) != nullptr;
@@ -67,15 +69,24 @@ caf::result<operation_result> node_impl::on_transfer(const transfer_leadership& 
   if (!transfer.target || !is_led_elsewhere || phase_ != node_phase::running)
     return pass_on(transfer);
   auto promise = make_response_promise<operation_promise>();
-  request(caller_, caf::infinite, handover_request{transfer.partition, parts_.links->with_disk(transfer.target)})
+  forward_transfer({transfer, promise, now() + 2 * parts_.config.heartbeat_interval});
+  return promise;
+}
+
+/// A new leader refuses transfers until it is ready and has heard the target, which takes about one heartbeat.
+void node_impl::forward_transfer(open_transfer open) {
+  request(caller_, caf::infinite, handover_request{open.what.partition, parts_.links->with_disk(open.what.target)})
     .then(
-      [=](control_result& answer) mutable {
-        promise.deliver(operation_result{answer.code, answer.reason});
+      [=, this](control_result& answer) mutable {
+        auto may_be_early = answer.code == status::errored || answer.code == status::node_is_not_leader;
+        if (may_be_early && now() < open.repeat_until && phase_ == node_phase::running)
+          refused_transfers_.push_back(std::move(open));
+        else
+          open.promise.deliver(operation_result{answer.code, answer.reason});
       },
       [=](const caf::error&) mutable {
-        promise.deliver(operation_result{status::stopping, "this node is stopping"});
+        open.promise.deliver(operation_result{status::stopping, "this node is stopping"});
       });
-  return promise;
 }
 
 caf::result<operation_result> node_impl::on_join() {

@@ -20,7 +20,7 @@ constexpr std::size_t guests_max = 16;
 
 // -- requests -----------------------------------------------------------------------------------------------------
 
-membership node_impl::present_membership() const {
+membership node_impl::present_membership() {
   membership result{parts_.links->describe(parts_.self.id), {}, {}, {}};
   if (hosting_.map())
     result.roster = without_disks(*hosting_.map()).roster;
@@ -29,6 +29,17 @@ membership node_impl::present_membership() const {
       result.suspects.push_back(without_disk(peer.node));
     else if (peer.state == liveness::dead)
       result.dead.push_back(without_disk(peer.node));
+  for (const auto& [id, link] : links_) {
+    if (!link.member)
+      continue;
+    const auto* seen = liveness_->find(parts_.links->with_disk(id));
+    auto heard = link.heard->load(std::memory_order_relaxed);
+    peer_contact peer{parts_.links->describe(id), seen != nullptr && seen->state != liveness::alive,
+                      heard != time_point::min()};
+    if (peer.heard)
+      peer.silent_for = std::chrono::duration_cast<std::chrono::milliseconds>(now() - heard);
+    result.peers.push_back(std::move(peer));
+  }
   return result;
 }
 
@@ -166,7 +177,7 @@ void node_impl::open_first_links() {
 
 node_impl::known_link& node_impl::open_link(const node_info& peer, bool member, bool introduces_itself) {
   node_info named{peer.id, peer.address, parts_.links->known_name(peer.id)}; // for the link's log lines
-  known_link link{watch(parts_.net->open_link(named, introduces_itself)), peer.address, member, std::nullopt};
+  known_link link{{watch(parts_.net->open_link(named, introduces_itself)), peer.address, member}, std::nullopt};
   if (!member)
     link.until = now() + guest_time;
   return links_.insert_or_assign(without_disk(peer.id), std::move(link)).first->second;
@@ -175,7 +186,7 @@ node_impl::known_link& node_impl::open_link(const node_info& peer, bool member, 
 void node_impl::publish_links() {
   link_table table;
   for (const auto& [id, link] : links_)
-    table.emplace_hint(table.end(), id, linked_node{link.link, link.address, link.member});
+    table.emplace_hint(table.end(), id, link);
   parts_.links->set(std::move(table));
 }
 

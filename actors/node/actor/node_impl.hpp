@@ -13,6 +13,7 @@
 #include <variant>
 #include <vector>
 
+#include "actors/client/routing_table.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/common/times.hpp"
@@ -26,6 +27,7 @@
 #include "actors/node/raft_actor.hpp"
 #include "actors/node/status_feed_actor.hpp"
 #include "actors/partition/actor/awake_partitions.hpp"
+#include "kommander/call.hpp"
 
 namespace kommander {
 
@@ -49,6 +51,13 @@ struct status_collector {
   std::size_t missing = 0;
 
   void add(partition_status answer);
+};
+
+/// Transfer that this node passes on to the leader.
+struct open_transfer {
+  transfer_leadership what;
+  operation_promise promise;
+  time_point repeat_until{};
 };
 
 class node_impl : public node_actor::base {
@@ -117,19 +126,56 @@ private:
   caf::result<propose_result> on_propose(propose& proposal);
   caf::result<propose_batch_result> on_batch(propose_batch& batch);
   caf::result<pending_tickets> on_get_pending_tickets(const get_pending_tickets& query);
-  caf::result<read_result> on_read(const read_barrier& read);
+  caf::result<read_result> on_read(read_barrier read);
   caf::result<query_result> on_query(query& question);
 
-  /// True if the forwarder must carry the request: another node leads the partition, or the request has a time limit.
+  /// Returns the partition that a request names, or the owner of its key. Partition 0 if no owner is known.
+  template <class Request>
+  [[nodiscard]] partition_id target_of(const Request& request) const {
+    auto key_hash = routing_key(request);
+    return key_hash == any_key ? request.partition : key_owners_.find(key_hash).value_or(system_partition);
+  }
+
+  /// True if the forwarder must carry the request: it has a time limit, its key has no known owner, or another node leads.
   template <class Request>
   [[nodiscard]] bool is_to_forward(const Request& request) const {
-    if (!request.forward || phase_ != node_phase::running)
+    if (phase_ != node_phase::running)
       return false;
-    const auto* known = leadership_.find(request.partition);
+    auto target = target_of(request);
+    if (!target && routing_key(request) != any_key)
+      return true;
+    if (!request.forward)
+      return request.timeout.count() != 0;
+    const auto* known = leadership_.find(target);
     if (known == nullptr)
-      return absence(request.partition).code != status::unknown_partition;
+      return absence(target).code != status::unknown_partition;
     auto leads = known->leader == parts_.self.id && known->ready && !known->hands_over;
     return !leads || request.timeout.count() != 0;
+  }
+
+  /// Carries out a request that the forwarder does not take, and answers after its `timeout` at the latest.
+  template <class Request, class Answer = answer_of<Request>>
+  caf::result<Answer> within_timeout(Request request, const std::string& what) {
+    auto refusal = [](failure why) {
+      Answer answer;
+      answer.code = why.code;
+      answer.reason = std::move(why.message);
+      return answer;
+    };
+    auto limit = std::exchange(request.timeout, {});
+    if (limit.count() < 0)
+      return refusal(negative_timeout(limit));
+    auto promise = make_response_promise<caf::typed_response_promise<Answer>>();
+    auto answered = [=, this](cafx::message_content* content, const caf::error&) mutable {
+      if (auto answer = content != nullptr ? cafx::take<Answer>(*content) : std::nullopt)
+        promise.deliver(*std::move(answer));
+      else
+        promise.deliver(
+          refusal({status::proposal_timeout, what + " has not ended within " + std::to_string(limit.count()) + " ms"
+                                               + parts_.links->silent_text()}));
+    };
+    detail::send_request(*this, ctrl(), caf::make_message(request), answered, std::min(limit, wait_time_max));
+    return promise;
   }
 
   /// Passes a decision or a checkpoint to its partition.
@@ -137,9 +183,9 @@ private:
   caf::result<propose_result> propose_small(const Message& message) {
     if (is_to_forward(message))
       return delegate(forwarder_, message);
-    if (auto refusal = charge(message.partition, small_request))
+    if (auto refusal = charge(target_of(message), small_request))
       return std::move(*refusal);
-    return delegate(partitions_.at(message.partition).actor, message);
+    return delegate(partitions_.at(target_of(message)).actor, message);
   }
 
   template <class Message>
@@ -176,6 +222,7 @@ private:
   caf::result<leader_result> on_wait_for_leader(const wait_for_leader& query);
   leader_result on_get_leader(const get_leader& query) const;
   caf::result<operation_result> on_transfer(const transfer_leadership& transfer);
+  void forward_transfer(open_transfer open);
   leader_result on_is_leader(const is_leader& query) const;
   caf::result<operation_result> on_join();
   void await_voter_role(operation_promise promise);
@@ -185,14 +232,11 @@ private:
 
   // -- members ----------------------------------------------------------------------------------------------------
 
-  struct known_link {
-    peer_link link;
-    endpoint address;
-    bool member = false;
+  struct known_link : linked_node {
     std::optional<time_point> until; ///< End of a link to a node that is not a member. Unset: kept.
   };
 
-  membership present_membership() const;
+  membership present_membership();
   caf::result<membership_result> on_change_membership(const change_membership& change);
   void start_member();
   void learn_cluster(std::uint64_t cluster);
@@ -295,6 +339,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   leadership_core leadership_;
   hosting_core hosting_;
+  routing_table key_owners_;
   std::shared_ptr<node_counters> counters_ = std::make_shared<node_counters>();
   std::shared_ptr<wal_writer_counters> writer_counters_;
   std::vector<wal_writer> writers_;
@@ -333,6 +378,7 @@ private:
   std::vector<event_listener> listeners_;
   std::map<waiter_id, wait_promise> waits_;
   waiter_id last_wait_;
+  std::vector<open_transfer> refused_transfers_; ///< To repeat at the next tick.
   majority_watch majorities_;
   bool is_renewing_ = false;            ///< True while a renewal is being stored.
   std::uint8_t format_ = parts_.format; ///< Newest format that the cluster uses, as far as this node knows.

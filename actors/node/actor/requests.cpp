@@ -45,17 +45,17 @@ std::string partitions_text(const partition_map& map) {
 caf::result<propose_result> node_impl::on_propose(propose& proposal) {
   if (is_to_forward(proposal))
     return delegate(forwarder_, std::move(proposal));
-  if (auto refusal = charge(proposal.partition, cost_of(proposal)))
+  if (auto refusal = charge(target_of(proposal), cost_of(proposal)))
     return std::move(*refusal);
-  return delegate(partitions_.at(proposal.partition).actor, std::move(proposal));
+  return delegate(partitions_.at(target_of(proposal)).actor, std::move(proposal));
 }
 
 caf::result<propose_batch_result> node_impl::on_batch(propose_batch& batch) {
   if (is_to_forward(batch))
     return delegate(forwarder_, std::move(batch));
-  if (auto refusal = charge(batch.partition, cost_of(batch)))
+  if (auto refusal = charge(target_of(batch), cost_of(batch)))
     return propose_batch_result{{batch.entries.size(), std::move(*refusal)}};
-  return delegate(partitions_.at(batch.partition).actor, std::move(batch));
+  return delegate(partitions_.at(target_of(batch)).actor, std::move(batch));
 }
 
 std::optional<propose_result> node_impl::charge(partition_id partition, queue_cost cost) {
@@ -76,14 +76,26 @@ caf::result<pending_tickets> node_impl::on_get_pending_tickets(const get_pending
   return delegate(partitions_.at(query.partition).actor, query);
 }
 
-caf::result<read_result> node_impl::on_read(const read_barrier& read) {
+caf::result<read_result> node_impl::on_read(read_barrier read) {
+  if (routing_key(read) != any_key) {
+    auto owner = owner_of(read.key_hash, hosting_.map().get());
+    if (!owner)
+      return read_result{owner.error().code, {}, {}, owner.error().message};
+    read.partition = *owner;
+  }
   if (auto refusal = refuse(read.partition))
     return read_result{refusal->code, {}, host_of(read.partition), std::move(refusal->reason)};
+  if (read.timeout.count() != 0 && read.timeout < parts_.config.proposal_timeout) // CAF keeps each timer until its end
+    return within_timeout(read, "the read barrier of partition " + to_string(read.partition));
+  if (read.forward && read.policy == read_policy::leader)
+    read.policy = read_policy::follower; // the leader confirms it as well
   return delegate(partitions_.at(read.partition).actor, read);
 }
 
 /// The forwarder bounds the time of each query, because the state machine may never answer.
 caf::result<query_result> node_impl::on_query(query& question) {
+  if (!question.forward)
+    question.partition = target_of(question);
   if (auto refusal = refuse(question.partition);
       refusal && (!question.forward || refusal->code == status::unknown_partition || phase_ != node_phase::running))
     return query_result{refusal->code, {}, {}, {}, host_of(question.partition), std::move(refusal->reason)};
@@ -155,7 +167,7 @@ operation_result node_impl::absence(partition_id partition) const {
 
 /// Returns the nodes that a node without a cluster depends on, for the end of an error. Empty: it has a cluster.
 std::string node_impl::awaited_text() const {
-  if (parts_.identity->card().cluster != 0 || parts_.contacts.empty())
+  if (parts_.identity->card().cluster != 0 || parts_.contacts.empty() || hosting_.map())
     return {};
   std::string nodes;
   for (const auto& peer : parts_.contacts)

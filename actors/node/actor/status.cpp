@@ -46,6 +46,10 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
   auto refuse_with = [=, name = parts_.links->short_name(query.node)](status code, const std::string& reason) mutable {
     promise.deliver(error_of({code, "there is no status of " + name + ": " + reason}));
   };
+  if (roster_.version && roster_.find(parts_.links->with_disk(query.node)) == nullptr) {
+    refuse_with(status::member_not_found, "it is not a member of the cluster");
+    return promise;
+  }
   request(caller_, caf::infinite,
           status_question{parts_.links->with_disk(query.node), {query.partitions, query.leading}})
     .then(
@@ -53,8 +57,11 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
         auto found = decode_node_status(report.content);
         if (report.code != status::success || !found)
           return refuse_with(report.code, report.code != status::success ? report.reason : "it cannot be read");
-        for (auto& partition : found->partitions)
+        for (auto& partition : found->partitions) {
           partition.leader = parts_.links->describe(partition.leader.id);
+          for (auto& peer : partition.peers)
+            peer.name = parts_.links->known_name(peer.peer);
+        }
         promise.deliver(std::move(*found));
       },
       [=](const caf::error&) mutable { refuse_with(status::stopping, "this node is stopping"); });
@@ -231,7 +238,8 @@ caf::result<node_metrics> node_impl::on_get_metrics() {
                           static_cast<std::uint64_t>(dead),
                           links,
                           peers,
-                          refused_connections(system())};
+                          refused_connections(system()),
+                          parts_.log ? parts_.log->sync_time() : duration{}};
       promise.deliver(node_metrics{metrics_text(from)});
     });
   });

@@ -32,12 +32,12 @@ std::string explain(status code, partition_id partition) {
   }
 }
 
-std::string explain_operation(status code, partition_id partition) {
+std::string explain_transfer(status code, partition_id partition) {
   auto where = "partition " + to_string(partition);
   if (code == status::proposal_timeout)
-    return where + " has not completed the change in time; get_status shows whether it did later";
+    return "the target of the leadership transfer has not taken over " + where + " in time";
   if (code == status::replication_failed)
-    return "another node leads " + where + " now; the change may be incomplete";
+    return "another node leads " + where + " now, perhaps not the target of the transfer";
   return explain(code, partition);
 }
 

@@ -120,8 +120,8 @@ void deliver_to(caller& to, propose_result result);
 /// Returns the explanation of a status for the caller; empty for success.
 std::string explain(status code, partition_id partition);
 
-/// The same for a change of the leader or of the members.
-std::string explain_operation(status code, partition_id partition);
+/// The same for a change of the leader.
+std::string explain_transfer(status code, partition_id partition);
 
 /// The same for a read, which leaves nothing in the log.
 std::string explain_read(status code, partition_id partition);

@@ -111,7 +111,7 @@ void partition_impl::deliver_batch(delivery_batch batch) {
     return deliver_step(batch.entries.front());
   outstanding_.clear();
   for (const auto& next : batch.entries)
-    outstanding_.push_back(next.index);
+    outstanding_.push_back({next.index, next.time});
   outstanding_type_ = batch.entries.front().type;
   outstanding_ticket_ = batch.entries.front().time;
   delivered_at_ = now();
@@ -129,16 +129,28 @@ void partition_impl::on_applied(const applied& reply) {
   if (!works())
     return;
   parts_.counters->applies.note(now() - delivered_at_);
-  for (const auto& bad : reply.failures) {
-    tell(replication_error{partition_, bad.index, bad.reason});
-    if (core_.is_leader())
-      refusals_.insert_or_assign(bad.index, bad.reason);
-  }
-  while (refusals_.size() > refusals_max)
-    refusals_.erase(refusals_.begin());
+  note_refusals(reply);
   delivery_.answered();
   compaction_.handled(delivery_.handled(), reply.durable_index);
   after_delivery();
+}
+
+/// Followers keep the reasons too, because a caller may repeat its proposal at the next leader.
+void partition_impl::note_refusals(const applied& reply) {
+  while (refusals_.size() > refusals_max)
+    refusals_.erase(refusals_.begin());
+  for (const auto& bad : reply.failures) {
+    tell(replication_error{partition_, bad.index, bad.reason});
+    auto found = std::ranges::lower_bound(outstanding_, bad.index, {}, &outstanding_entry::index);
+    if (found != outstanding_.end() && found->index == bad.index)
+      refusals_.try_emplace(found->ticket, bad.reason);
+  }
+}
+
+propose_result partition_impl::with_refusal(propose_result result) const {
+  if (auto found = refusals_.find(result.ticket); found != refusals_.end() && result.code == status::success)
+    result.reason = found->second;
+  return result;
 }
 
 void partition_impl::on_apply_error(const caf::error& reason) {
@@ -154,9 +166,11 @@ void partition_impl::on_apply_error(const caf::error& reason) {
     return on_thrown(*thrown);
   auto text = cafx::describe(system(), reason);
   log_->error("partition {}: the state machine refused entries {} to {}: {}", partition_.value(),
-              outstanding_.front().value(), outstanding_.back().value(), text);
-  for (auto index : outstanding_)
-    tell(replication_error{partition_, index, text});
+              outstanding_.front().index.value(), outstanding_.back().index.value(), text);
+  applied all;
+  for (const auto& each : outstanding_)
+    all.failures.push_back({each.index, text});
+  note_refusals(all);
   delivery_.answered();
   after_delivery();
 }

@@ -45,9 +45,9 @@ void partition_impl::machine_ended(const std::string& why) {
 
 void partition_impl::on_thrown(const std::string& thrown) {
   auto is_known = outstanding_.size() == 1;
-  auto first = outstanding_.front();
+  auto first = outstanding_.front().index;
   auto where = is_known ? "entry " + to_string(first) + " (type \"" + outstanding_type_ + "\")"
-                        : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back());
+                        : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back().index);
   auto remedy = is_known
                   ? "start the node with a corrected state machine, or remove the entry on all nodes: "
                     "rollback_proposal with its ticket, {"
@@ -148,7 +148,7 @@ bool partition_impl::try_answer(late_answer& late) {
   }
   if (is_early)
     late.result.reason = "committed, but not applied on this node: " + halt_->reason;
-  deliver_to(late.to, std::move(late.result));
+  deliver_to(late.to, with_refusal(std::move(late.result)));
   return true;
 }
 

@@ -29,6 +29,12 @@
 
 namespace kommander {
 
+/// Entry that the state machine has received.
+struct outstanding_entry {
+  log_index index;
+  hlc_timestamp ticket;
+};
+
 class partition_impl : public detail::prompt_actor<partition_actor::base> {
 public:
   partition_impl(caf::actor_config& cfg, partition_parts parts);
@@ -65,7 +71,7 @@ private:
   propose_result refusal(status code, std::string reason) const;
   /// Returns the reason for a failed proposal, with the members that do not answer.
   [[nodiscard]] std::string explain_now(status code) const;
-  [[nodiscard]] std::string missing_for(status code) const;
+  [[nodiscard]] std::string hint_for(status code) const;
   [[nodiscard]] std::string explain_moved(const std::string& reason, std::uint32_t key_hash) const;
   /// Returns the error of a partition that is stopping or has failed; empty while it works.
   std::optional<operation_result> refuse_stopped() const;
@@ -81,10 +87,12 @@ private:
   }
 
   /// Carries out a request, or passes it to the forwarder if this node stopped leading after the request was sent.
+  /// The forwarder also takes a request with only a key while the key moves.
   template <class Request, class Handle>
   caf::result<application_answer_to<Request>> leads_or_forwards(Request& request, queue_cost cost, Handle handle) {
     auto leads = core_.is_leader() && !core_.is_handing_over() && restored();
-    if (leads || !request.forward || !parts_.forwarder || !works())
+    auto has_moved = routing_key(request) != any_key && owner().refusal(routing_key(request), {});
+    if ((leads && !has_moved) || !request.forward || !parts_.forwarder || !works())
       return handle();
     suspect_leader();
     parts_.proposals->give_back(cost);
@@ -224,6 +232,9 @@ private:
   /// The state machine has answered for a step; `failure` is empty on success.
   void on_step_done(log_index at, const std::string& failure, bool machine_is_gone);
   void on_applied(const applied& reply);
+  void note_refusals(const applied& reply);
+  /// Adds the reason to a success if the state machine has refused the proposal.
+  [[nodiscard]] propose_result with_refusal(propose_result result) const;
   void on_apply_error(const caf::error& reason);
 
   // -- a state machine that stops ---------------------------------------------------------------------------------
@@ -463,16 +474,16 @@ private:
   bool restore_published_ = false;
   std::vector<entry> undelivered_;                ///< Committed entries that are not in the library's state yet.
   std::uint64_t ahead_bytes_ = 0;                 ///< Upper bound for the size of the entries that are not applied.
-  std::vector<log_index> outstanding_;            ///< Entries for which the state machine has not answered.
+  std::vector<outstanding_entry> outstanding_;    ///< Entries for which the state machine has not answered.
   time_point delivered_at_{};                     ///< Time of the message with these entries.
   std::string outstanding_type_;                  ///< Type of the first of them …
   hlc_timestamp outstanding_ticket_;              ///< … and its ticket.
   std::pair<hlc_timestamp, log_index> last_skip_; ///< Last entry that was skipped since the start.
   std::optional<machine_halt> halt_;
   std::vector<late_answer> late_;
-  std::map<log_index, std::string> refusals_; ///< Leader: reasons of the state machine for the last refused entries.
-  std::size_t open_questions_ = 0;            ///< Messages that the state machine has not answered.
-  time_point machine_answered_at_{};          ///< Last answer, or first open question after a pause.
+  std::map<hlc_timestamp, std::string> refusals_; ///< Reasons of the state machine for the last refusals, by ticket.
+  std::size_t open_questions_ = 0;                ///< Messages that the state machine has not answered.
+  time_point machine_answered_at_{};              ///< Last answer, or first open question after a pause.
 
   std::optional<snapshot_write> import_part_;      ///< Waits for the state machine.
   std::optional<given_part> given_part_;           ///< The state machine imports it.

@@ -194,7 +194,7 @@ std::optional<propose_result> partition_impl::answer_early(const propose& reques
     const auto& state = delivery_.state();
     auto known = state.sessions().look_up({request.client, request.sequence}, state.milliseconds());
     if (known.what == session_table::knowledge::done && is_applied(known.first.index))
-      return propose_result{status::success, known.first.ticket, known.first.index, leader_info(), {}};
+      return with_refusal({status::success, known.first.ticket, known.first.index, leader_info(), {}});
   }
   if (auto moved = owner().refusal(request.key_hash, request.expected_generation))
     return refusal(status::partition_moved, explain_moved(*moved, request.key_hash));
@@ -209,7 +209,7 @@ std::optional<propose_result> partition_impl::answer_decision_early(const hlc_ti
     return refusal(status::invalid_argument, "the ticket must not be 0");
   const auto* known = delivery_.state().tickets().find_decided(ticket);
   if (known != nullptr && known->what == decision && is_applied(known->index))
-    return propose_result{status::success, ticket, known->index, leader_info(), {}};
+    return with_refusal({status::success, ticket, known->index, leader_info(), {}});
   const auto* open = delivery_.state().tickets().find_undecided(ticket);
   if (!owner().serves() || (open != nullptr && owner().is_fenced(open->key_hash)))
     return refusal(status::partition_moved, "partition " + to_string(partition_) + ": proposal " + to_string(ticket)

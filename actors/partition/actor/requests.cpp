@@ -145,12 +145,14 @@ partition_status partition_impl::describe() {
     for (const auto& [id, state] : self->peers) {
       auto& peer = result.peers.emplace_back();
       peer.peer = without_disk(id);
+      peer.name = parts_.links->known_name(id);
       peer.match = state.match();
       peer.next = state.next();
       peer.recently_active = state.recently_active;
       if (state.heard != time_point{} && !core_.is_quiesced())
         peer.silent_for = std::chrono::duration_cast<std::chrono::milliseconds>(now() - state.heard);
-      peer.lag = distance(state.match(), core_.log().last());
+      // A new leader knows nothing about a silent peer. The whole log as its lag would be a false alarm.
+      peer.lag = distance(state.heard != time_point{} ? state.match() : state.next() - 1, core_.log().last());
       peer.state = state.paused() ? catch_up_state::saturated : static_cast<catch_up_state>(state.mode());
       describe_snapshot(id, peer);
     }

@@ -36,11 +36,11 @@ struct cluster_options {
   std::uint64_t seed = 1;       ///< Determines the order of events, election timeouts and network faults.
   /// Changes the settings of the nodes. Optional. Defaults for tests: heartbeats each 100 ms, elections after 400 to
   /// 800 ms, no leader balancer.
-  std::function<void(raft_config&)> adjust;
+  std::function<void(raft_config&)> adjust = {};
   /// Adds the application's message types and modules. Optional.
-  std::function<void(caf::actor_system_config&)> setup;
+  std::function<void(caf::actor_system_config&)> setup = {};
   /// Returns the log of node `number`, which keeps it over restarts. Default: a log in memory.
-  std::function<wal_factory(std::size_t number)> log;
+  std::function<wal_factory(std::size_t number)> log = {};
 };
 
 /// Starts the state machine of node `number`. Called at each start of the node: a crash loses the state machine.
@@ -59,6 +59,21 @@ struct pending {
 
 template <class T>
 using pending_ptr = std::shared_ptr<pending<T>>;
+
+/// Node of a test: its number, or its id from an answer or an event.
+class node_number {
+public:
+  node_number(std::size_t number) noexcept : number_{number} {} // NOLINT: implicit on purpose
+
+  node_number(node_id id) noexcept : number_{without_disk(id).value()} {} // NOLINT: implicit on purpose
+
+  operator std::size_t() const noexcept { // NOLINT: implicit on purpose
+    return number_;
+  }
+
+private:
+  std::size_t number_;
+};
 
 /// Nodes have the numbers 1, 2, …, and applications see node `n` with the id `node_id{n}`. Unknown numbers throw
 /// `std::out_of_range`.
@@ -80,48 +95,59 @@ public:
   void start_all();
 
   /// Starts a stopped node with its previous log.
-  result<raft_actor> start(std::size_t number);
+  result<raft_actor> start(node_number number);
 
   /// Adds a node with an empty log, and returns its number. The node does not run yet. When it starts, it joins through
   /// the running nodes.
   std::size_t add_node();
 
   /// Stops a running node in order.
-  operation_result stop(std::size_t number);
+  operation_result stop(node_number number);
 
   /// Ends a node immediately, like a crash of its process. Synced data remain.
-  void crash(std::size_t number);
+  void crash(node_number number);
 
-  [[nodiscard]] bool is_up(std::size_t number) const;
+  [[nodiscard]] bool is_up(node_number number) const;
   [[nodiscard]] std::vector<std::size_t> up() const;
 
   /// Returns the handle of a node; empty if it does not run.
-  [[nodiscard]] raft_actor node(std::size_t number) const;
+  [[nodiscard]] raft_actor node(node_number number) const;
 
   /// Replaces the log for the next start of a node. It must have the same content.
-  void set_log(std::size_t number, wal_factory log);
+  void set_log(node_number number, wal_factory log);
 
   /// Replaces the disk of a stopped node by an empty one. The node then joins again, and takes the place of the member
   /// with its name when that member counts as dead.
-  void replace_disk(std::size_t number, wal_factory log = memory_wal());
+  void replace_disk(node_number number, wal_factory log = memory_wal());
 
   /// Return the settings and parts of a node, for tests that start nodes themselves.
-  [[nodiscard]] raft_config config_of(std::size_t number) const;
-  [[nodiscard]] raft_parts parts_of(std::size_t number) const;
+  [[nodiscard]] raft_config config_of(node_number number) const;
+  [[nodiscard]] raft_parts parts_of(node_number number) const;
 
   // -- the network --------------------------------------------------------------------------------------------------
   // `network` has more faults. It knows node `n` as `node_id{n}`.
 
-  void cut(std::size_t from, std::size_t to) { ///< Cuts the direction from one node to another.
+  void cut(node_number from, node_number to) { ///< Cuts the direction from one node to another.
     network->cut(node_id{from}, node_id{to});
   }
 
-  void isolate(std::size_t number) { ///< Cuts both directions between a node and all others.
+  void isolate(node_number number) { ///< Cuts both directions between a node and all others.
     network->isolate(node_id{number});
   }
 
-  void silence(std::size_t number) { ///< Cuts everything that a node sends.
+  void silence(node_number number) { ///< Cuts everything that a node sends.
     network->silence(node_id{number});
+  }
+
+  /// Loses all messages of these kinds, until the next call: `lose<vote_request, heartbeat>()`. `lose<>()` loses none.
+  /// Elections: `vote_request`, `vote_reply`, `timeout_now`. Entries: `append_request`, `append_reply`, `heartbeat`,
+  /// `heartbeat_reply`. Reads: `read_index_request`, `read_index_reply`. Snapshots: `snapshot_chunk`, `snapshot_reply`.
+  /// Forwarded requests: `node_call`, `node_answer`. Failure detector: `node_gossip`.
+  template <class... Kinds>
+  void lose() {
+    network->lose([]([[maybe_unused]] const raft_message& message) {
+      return (std::holds_alternative<Kinds>(message.body) || ...);
+    });
   }
 
   void heal() { ///< Restores all cut connections.
@@ -132,7 +158,7 @@ public:
 
   /// Sends a request to a node, and runs until its answer arrives. Throws if the node does not run.
   template <class Request>
-  call_result<answer_of<Request>> call(std::size_t number, Request request) {
+  call_result<answer_of<Request>> call(node_number number, Request request) {
     auto open = ask<answer_of<Request>>(node(number), std::move(request));
     scheduler.run_until([&] { return open->done(); }, std::chrono::minutes{10});
     if (open->error && cafx::is_status_error(*open->error))
@@ -180,7 +206,7 @@ public:
 
   /// Sends a proposal without forwarding. If it is acknowledged, `check_replicas` expects its entry on every node. `answered` is optional,
   /// and called as soon as the answer arrives.
-  pending_ptr<propose_result> propose_later(std::size_t number, partition_id partition, std::string type,
+  pending_ptr<propose_result> propose_later(node_number number, partition_id partition, std::string type,
                                             std::string payload,
                                             std::function<void(const propose_result&)> answered = {});
 

@@ -130,7 +130,7 @@ private:
 
   /// Returns the last entry of the node that a read may see. Unset: the read has failed.
   std::optional<std::uint64_t> last_by_barrier(std::size_t node, const raft_actor& receiver, read_policy policy) {
-    auto answer = ask<read_result>(node, receiver, read_barrier{home, policy});
+    auto answer = ask<read_result>(node, receiver, read_barrier{.partition = home, .policy = policy, .forward = false});
     if (answer && answer->code == status::success)
       return UINT64_MAX;
     look_elsewhere(answer ? answer->leader.id : node_id{});
