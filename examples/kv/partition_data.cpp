@@ -75,17 +75,19 @@ std::string partition_data::apply(const kommander::entry& next) {
   return {};
 }
 
+std::map<std::string, item> partition_data::due_leases(const std::string& bucket, std::uint64_t now) {
+  auto before = milliseconds(all_.get<revision>(bucket + key_of(part::latest)).value_or(revision{}));
+  std::map<std::string, item> due;
+  if (before < now)
+    all_.walk(bucket + key_of(part::lease, before), bucket + key_of(part::lease, now),
+              [&](auto key, auto record) { return due.emplace(key, records::read<item>(record)).second; });
+  return due;
+}
+
 /// Ends only leases in the bucket of the transaction, because the data of keys that move must not change.
 void partition_data::end_leases(const std::string& bucket) {
   auto now = milliseconds(state_.last);
-  auto before = milliseconds(all_.get<revision>(bucket + key_of(part::latest)).value_or(revision{}));
-  std::vector<std::pair<std::string, item>> due;
-  if (before < now)
-    all_.walk(bucket + key_of(part::lease, before), bucket + key_of(part::lease, now), [&](auto key, auto record) {
-      due.emplace_back(key, records::read<item>(record));
-      return true;
-    });
-  for (const auto& [record, held] : due) {
+  for (const auto& [record, held] : due_leases(bucket, now)) {
     all_.erase(record);
     if (find(held.key).changed != held.changed)
       continue; // the key was written again, or removed
@@ -149,12 +151,16 @@ void partition_data::take_over(const std::string& key, std::string_view record) 
 
 answer partition_data::ask(const question& asked) {
   auto bucket = bucket_of(asked.key);
-  if (asked.what == topic::item)
-    return {{find(asked.key)}, {}, false};
-  if (asked.what != topic::outcome)
-    return asked.what == topic::range ? list_items(bucket, asked) : list_changes(bucket, asked);
-  auto found = all_.get<item>(bucket + key_of(part::outcome, asked.ticket.time, asked.ticket.node));
-  return found ? answer{{*found}, {}, false} : answer{{}, {}, true};
+  if (asked.what == topic::outcome) {
+    auto found = all_.get<item>(bucket + key_of(part::outcome, asked.ticket.time, asked.ticket.node));
+    return found ? answer{{*found}, {}, false} : answer{{}, {}, true};
+  }
+  auto result = asked.what == topic::item    ? answer{{find(asked.key)}, {}, false}
+                : asked.what == topic::range ? list_items(bucket, asked)
+                                             : list_changes(bucket, asked);
+  auto is_held = [this](const auto& due) { return find(due.second.key).changed == due.second.changed; };
+  result.lease_is_due = std::ranges::any_of(due_leases(bucket, asked.now), is_held);
+  return result;
 }
 
 item partition_data::find(const std::string& key) {

@@ -49,6 +49,7 @@ private:
   [[nodiscard]] item find(const std::string& key);
   [[nodiscard]] answer list_items(const std::string& bucket, const question& asked);
   [[nodiscard]] answer list_changes(const std::string& bucket, const question& asked);
+  std::map<std::string, item> due_leases(const std::string& bucket, std::uint64_t now);
   void end_leases(const std::string& bucket);
   void change(const std::string& bucket, item next);
   void remember(const std::string& key, const item& what);

@@ -38,7 +38,7 @@ struct transaction {
   }
 
   /// With a lease, the key is removed after this time by the clock of the log, unless it changes before. A lease never
-  /// ends early. It may end late: only a transaction over keys with the same part before the last '/' removes the key.
+  /// ends early. The next write in the folder removes the key, or a reader that finds it overdue.
   transaction& put(std::string key, std::string value, std::chrono::milliseconds lease = {}) {
     changes.push_back({std::move(key), std::move(value), {}, static_cast<std::uint64_t>(lease.count()), true});
     return *this;
@@ -72,12 +72,14 @@ struct question {
   revision since;                  ///< For changes: the last one that is already known.
   std::uint64_t limit = 1000;      ///< Maximum items.
   kommander::hlc_timestamp ticket; ///< For an outcome: ticket of the transaction.
+  std::uint64_t now = 0;           ///< Wall clock of the client, in milliseconds since 1970.
 };
 
 struct answer {
-  std::vector<item> items; ///< An outcome is one item, which exists if the expectations held.
-  revision latest;         ///< For a range or changes: last included change.
-  bool forgotten = false;  ///< True if the store has dropped changes after `since`, or the outcome.
+  std::vector<item> items;   ///< An outcome is one item, which exists if the expectations held.
+  revision latest;           ///< For a range or changes: last included change.
+  bool forgotten = false;    ///< True if the store has dropped changes after `since`, or the outcome.
+  bool lease_is_due = false; ///< True if a lease in the folder should have ended by `question::now`.
 };
 
 template <class Codec>
@@ -94,13 +96,13 @@ void fields(Codec& codec, transaction& x) {
 template <class Codec>
 void fields(Codec& codec, question& x) {
   codec.choice(x.what, topic::outcome);
-  codec(x.key, x.after, x.since, x.limit, x.ticket);
+  codec(x.key, x.after, x.since, x.limit, x.ticket, x.now);
 }
 
 template <class Codec>
 void fields(Codec& codec, answer& x) {
   codec.list(x.items);
-  codec(x.latest, x.forgotten);
+  codec(x.latest, x.forgotten, x.lease_is_due);
 }
 
 template <class T>

@@ -6,44 +6,17 @@ namespace kv {
 
 using namespace kommander;
 
-namespace {
-
-/// Sends a request for a key through a node, which finds the leader of the partition. Repeats it while the key moves to
-/// another partition.
-template <class Request>
-result<answer_of<Request>> call_owner(const raft_actor& node, const std::string& key, std::chrono::milliseconds timeout,
-                                      Request request) {
-  request.key_hash = route_key(key);
-  for (auto end = std::chrono::steady_clock::now() + timeout;;
-       std::this_thread::sleep_for(std::chrono::milliseconds{20})) {
-    auto map = call(node, get_partition_map{});
-    const auto* owner = map ? map->route(request.key_hash) : nullptr;
-    if (owner == nullptr)
-      return failure{status::unknown_partition, "the node knows no partition with the key " + key};
-    request.partition = owner->id;
-    auto answered = call(node, request);
-    auto code = answered ? status::success : answered.error().code;
-    if ((code != status::partition_moved && code != status::unknown_partition)
-        || std::chrono::steady_clock::now() > end)
-      return answered;
-  }
-}
-
-} // namespace
-
 store::store(const client_actor& client)
   : store{connection{[client](const client_write& x) { return call(client, x); },
                      [client](const client_query& x) { return call(client, x); }}} {}
 
 store::store(const raft_actor& node) {
   way_.write = [node](const client_write& x) -> result<client_write_result> {
-    auto written = call_owner(node, x.key, x.timeout, propose{{}, x.type, x.payloads});
+    auto written = call(node, propose{.type = x.type, .payloads = x.payloads, .key_hash = route_key(x.key)});
     return written ? result{client_write_result{{}, *written, 1}} : written.error();
   };
   way_.ask = [node](const client_query& x) -> result<client_query_result> {
-    query asked{{}, x.payload, x.policy};
-    asked.forward = x.policy == read_policy::leader;
-    auto found = call_owner(node, x.key, x.timeout, asked);
+    auto found = call(node, query{.payload = x.payload, .policy = x.policy, .key_hash = route_key(x.key)});
     return found ? result{client_query_result{{}, *found}} : found.error();
   };
 }
@@ -79,12 +52,24 @@ result<answer> store::changes(const std::string& prefix, revision since, std::ui
   return found;
 }
 
-result<answer> store::ask(const question& asked, read_policy policy) const {
+result<revision> store::watch(const std::string& prefix, revision since, const watcher& next) const {
+  auto news = changes(prefix, since);
+  for (; news && next(*news); news = changes(prefix, news->latest))
+    if (news->items.empty())
+      std::this_thread::sleep_for(std::chrono::milliseconds{20});
+  return news ? result{news->latest} : news.error();
+}
+
+/// Only an entry ends a lease. So if one is due, the client removes the reserved key of the folder, and asks again.
+result<answer> store::ask(question asked, read_policy policy, bool ends_leases) const {
+  if (ends_leases && policy != read_policy::local)
+    asked.now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
   auto received = way_.ask({asked.key, bytes{encode(asked)}, policy});
-  if (!received)
-    return received.error();
-  auto found = decode<answer>(received->result.answer);
-  return found ? result{*std::move(found)} : failure{status::errored, "the node answers in another format"};
+  auto found = received ? decode<answer>(received->result.answer) : std::nullopt;
+  if (!found)
+    return received ? failure{status::errored, "the node answers in another format"} : received.error();
+  auto is_old = ends_leases && found->lease_is_due && remove(asked.key.substr(0, asked.key.rfind('/')) + "/\xff");
+  return is_old ? ask(asked, policy, false) : *std::move(found);
 }
 
 } // namespace kv

@@ -2,7 +2,7 @@
 /// README.md has an example.
 ///
 /// The part of a key before its last '/' is its folder. Keys of a folder are always in the same partition, so one
-/// transaction can change them, and `scan` and `changes` work within a folder.
+/// transaction can change them, and `scan` and `changes` work within a folder. The name "\xff" is reserved.
 #pragma once
 
 #include "protocol.hpp"
@@ -28,10 +28,10 @@ struct connection {
 class store {
 public:
   explicit store(const kommander::client_actor& client); ///< Applies each write exactly once.
-  explicit store(const kommander::raft_actor& node);     ///< Uses one node of this process, without a client.
+  explicit store(const kommander::raft_actor& node);     ///< Sends all requests through one node.
   explicit store(connection way) : way_{std::move(way)} {}
 
-  /// Replicas that may answer `get`, `scan` and `changes`. With a node and `follower` or `local`: its own replica.
+  /// Replicas that may answer `get`, `scan` and `changes`. With a node and `follower` or `local`: its replica, if any.
   kommander::read_policy replicas = kommander::read_policy::leader;
 
   /// Returns the item. `exists` is false if there is no such key.
@@ -62,13 +62,18 @@ public:
     return ask({topic::range, prefix, after, {}, limit, {}}, replicas);
   }
 
-  /// Returns the changes after `since` of keys that begin with `prefix`, each once and in order. To watch a folder, scan
-  /// it, and repeat this call with the `latest` of the previous answer, first that of the scan. `snapshot_required`: the
-  /// store has forgotten some of these changes, so scan again.
+  /// Returns the changes after `since` of keys that begin with `prefix`, each once and in order. `since` is the `latest`
+  /// of a scan or of earlier changes. `snapshot_required`: the store has forgotten some of them, so scan again.
   [[nodiscard]] result<answer> changes(const std::string& prefix, revision since, std::uint64_t limit = 1000) const;
 
+  using watcher = std::function<bool(const answer& news)>;
+
+  /// Passes all `changes` after `since` to `next`, and an empty answer every 20 ms without any, until `next` returns false.
+  /// Returns the revision at which a later watch continues. To continue after an error, keep each `latest`.
+  result<revision> watch(const std::string& prefix, revision since, const watcher& next) const;
+
 private:
-  [[nodiscard]] result<answer> ask(const question& asked, kommander::read_policy policy) const;
+  [[nodiscard]] result<answer> ask(question asked, kommander::read_policy policy, bool ends_leases = true) const;
 
   connection way_;
 };

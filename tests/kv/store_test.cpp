@@ -96,8 +96,16 @@ CAF_TEST(one node of the process is enough to use the store) {
   CAF_REQUIRE(node.ok() && call(*node, join{}));
   kv::store store{*node};
   use_all(store);
+  CAF_REQUIRE(store.put("workers/1", "alive", 50ms)); // ends without another write
+  std::string story;
+  CAF_CHECK(store.watch("workers/", {}, [&, rounds = 0](const kv::answer& news) mutable {
+    for (const auto& each : news.items)
+      story += each.exists ? "put " : "removed";
+    return !story.ends_with("removed") && ++rounds < 1000;
+  }));
+  CAF_CHECK_EQUAL(story, "put removed");
   store.replicas = read_policy::local;
-  CAF_CHECK_EQUAL(store.get("users/ann")->value, "Anna");
+  CAF_CHECK(store.get("users/ann")->value == "Anna");
   CAF_CHECK(call(*node, stop{}));
 }
 
