@@ -25,8 +25,11 @@ std::string base64_field(const nlohmann::json& from, const char* name) {
   return std::move(*content);
 }
 
+/// Numbers that may exceed 2^53 are texts, because JavaScript and jq would round them.
 std::uint64_t number_field(const nlohmann::json& from, const char* name) {
   auto found = from.find(name);
+  if (found != from.end() && found->is_string())
+    return std::stoull(found->get<std::string>());
   return found != from.end() ? found->get<std::uint64_t>() : 0;
 }
 
@@ -37,13 +40,13 @@ std::string to_line(const entry& from) {
                                 {"term", from.term.value()},
                                 {"kind", kind_names.at(static_cast<std::size_t>(from.kind))},
                                 {"time_ms", from.time.milliseconds()},
-                                {"time", from.time.time},
-                                {"time_node", from.time.node}};
+                                {"time", std::to_string(from.time.time)},
+                                {"time_node", std::to_string(from.time.node)}};
   if (!from.type.empty())
     result["type"] = from.type;
   result["payload_base64"] = to_base64(from.payload.view());
   if (from.origin.client) {
-    result["client"] = from.origin.client.value();
+    result["client"] = to_string(from.origin.client);
     result["sequence"] = from.origin.sequence;
   }
   try {

@@ -11,6 +11,7 @@
 #include <iostream>
 
 #include <spdlog/fmt/chrono.h>
+#include <sys/stat.h>
 
 namespace ctl {
 
@@ -43,13 +44,16 @@ public:
   result<backup_report> run() {
     copies_.clear();
     auto map = cluster_.read(get_partition_map{});
+    total_ = 1 + static_cast<std::size_t>(std::ranges::count_if(map.partitions, [](const auto& each) {
+               return each.state != partition_state::removed;
+             }));
     copy_state(system_partition, nullptr);
     for (const auto& partition : map.partitions)
       if (partition.state != partition_state::removed)
         copy_state(partition.id, &partition);
     auto time = present_time();
-    for (const auto& [id, from] : copies_) {
-      progress_.show("log of partition " + to_string(id));
+    for (std::size_t copied = 0; const auto& [id, from] : copies_) {
+      show("logs", copied++);
       auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time));
       if (auto answer = node(from.node).download(path, log_file_of(line_.folder, id)); !answer.ok())
         refuse(id, cluster_.name_of(from.node) + ": " + answer.reason);
@@ -66,6 +70,10 @@ private:
     std::uint64_t index = 0; ///< Last entry in the exported state. 0: the backup has the whole log.
   };
 
+  void show(const std::string& what, std::size_t copied) {
+    progress_.show(what + " of " + counted(total_, "partition") + ": " + std::to_string(100 * copied / total_) + " %");
+  }
+
   [[noreturn]] void refuse(partition_id id, const std::string& reasons) {
     progress_.end();
     throw ending{exit_status::refused, "no backup: partition " + to_string(id) + " cannot be copied. " + reasons};
@@ -74,13 +82,13 @@ private:
   web_node& node(node_id id) {
     auto found = nodes_.find(id);
     if (found == nodes_.end())
-      found = nodes_.emplace(id, web_node{cluster_, line_, *cluster_.members().roster.find(id)}).first;
+      found = nodes_.emplace(id, web_node{cluster_, line_, *cluster_.members().roster.find(id), line_.timeout}).first;
     return found->second;
   }
 
   /// Copies the state from the first node that can send it. Entries that no state machine exports stay in the log.
   void copy_state(partition_id id, const partition_info* partition) {
-    progress_.show("state of partition " + to_string(id));
+    show("states", copies_.size());
     std::string reasons;
     auto roster = cluster_.members().roster;
     for (const auto& member : roster.members) {
@@ -131,6 +139,7 @@ private:
   progress progress_;
   std::map<node_id, web_node> nodes_;
   std::map<partition_id, partition_source> copies_;
+  std::size_t total_ = 1; ///< Number of partitions.
   std::uint64_t time_ = 0;
 };
 
@@ -168,6 +177,7 @@ void print_report(const options& line, const backup_report& report, const std::s
 } // namespace
 
 void back_up(const options& line) {
+  ::umask(S_IRWXG | S_IRWXO); // a backup has all payloads
   prepare_folder("DIR", line.folder);
   session cluster{line.where};
   backup_run run{line, cluster};
@@ -201,8 +211,8 @@ void restore(const options& line) {
   print_report(line, *report,
                "The log in " + path + " begins a new cluster with the backup of " + time_text(report->milliseconds)
                  + ".");
-  std::cerr << "\nStart " << first.name << " with this log and --initial-cluster " << first.name << '@'
-            << to_string(first.address) << ".\n"
+  std::cerr << "\nStart " << first.name << " with this log and --raft-nodename " << first.name << " --initial-cluster "
+            << first.name << '@' << to_string(first.address) << ".\n"
             << "Then start the other nodes with empty logs and --join " << first.name << '@' << to_string(first.address)
             << ".\n";
 }
@@ -285,6 +295,7 @@ comparison compare_replicas(session& cluster, const options& line, partition_id 
 
 void compare_cluster(const options& line) {
   session cluster{line.where};
+  cluster.read(get_settings{}); // ends the command if the client lacks the rights
   auto roster = cluster.members().roster;
   auto map = cluster.read(get_partition_map{});
   screen out;
@@ -298,7 +309,8 @@ void compare_cluster(const options& line) {
     auto found = compare_replicas(cluster, line, id, hosts);
     differs = differs || found.differs;
     is_complete = is_complete && found.is_done;
-    lines.emplace_back(found.text);
+    lines.push_back(value::object(
+      {{"partition", id.value()}, {"compared", found.is_done}, {"differs", found.differs}, {"text", found.text}}));
     if (!line.json)
       out.write(found.text, found.differs ? tone::bad : tone::plain);
   };
@@ -310,7 +322,9 @@ void compare_cluster(const options& line) {
   if (differs)
     throw ending{exit_status::refused, "a state machine is not deterministic, or its data are damaged"};
   if (!is_complete)
-    throw ending{exit_status::outcome_unknown, "not all partitions were compared"};
+    throw ending{exit_status::outcome_unknown,
+                 "not all partitions were compared. A comparison needs a leader, and a state machine that exports its "
+                 "state; in kommander-server, only that of --kv-path does"};
 }
 
 } // namespace

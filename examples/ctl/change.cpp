@@ -123,9 +123,12 @@ void merge(const options& line) {
 void remove(const options& line) {
   session cluster{line.where};
   partition_id id{*line.partition};
-  if (!id)
-    throw ending{exit_status::refused, "partition 0 has the partition map and the members, so it cannot be removed"};
   change_partitions request = remove_partition(id, line.allow_unowned_keys);
+  auto map = cluster.read(get_partition_map{});
+  if (const auto* found = map.find(id);
+      found != nullptr && found->routed && found->state != partition_state::removed && !line.allow_unowned_keys)
+    throw ending{exit_status::refused,
+                 name_of(id) + " owns keys: merge it into a neighbour, or add --allow-unowned-keys"};
   if (line.force) {
     const auto seen = look_at(cluster);
     auto leads = [&](const partition_view& x) { return x.id == id && x.leader_answers; };

@@ -1,10 +1,21 @@
 /// kommanderctl: shows and changes a cluster from a terminal. README.md explains the commands.
 #include "options.hpp"
+#include "output.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <iostream>
+
+namespace {
+
+std::string json_of(const ctl::ending& end) {
+  constexpr const char* kinds[] = {"done", "refused", "wrong_usage", "outcome_unknown", "unreachable"};
+  return ctl::value::object({{"error", kinds[static_cast<int>(end.status)]}, {"reason", end.message}}).json();
+}
+
+} // namespace
 
 int main(int argc, char** argv) {
   // Log lines of the library must not mix with the output of a command.
@@ -15,7 +26,11 @@ int main(int argc, char** argv) {
     options.run(options);
     return 0;
   } catch (const ctl::ending& end) {
-    (end.status == ctl::exit_status::done ? std::cout : std::cerr) << end.message << std::endl;
+    auto wants_json = std::count(argv, argv + argc, std::string_view{"--json"}) > 0; // also in a wrong command line
+    if (end.status == ctl::exit_status::done)
+      std::cout << end.message << std::endl;
+    else
+      std::cerr << (wants_json ? json_of(end) : end.message) << std::endl;
     return static_cast<int>(end.status);
   }
 }

@@ -76,6 +76,15 @@ result<membership_result> remove_dead(session& cluster, node_id id, milliseconds
   }
 }
 
+/// Returns a warning if writes would end with the node. Empty: it can be stopped.
+std::string danger_of_stop(session& cluster, node_id id) {
+  auto name = cluster.name_of(id);
+  auto needed = after_acceptance("the command for " + name, [&] { return partitions_that_need(look_at(cluster), id); });
+  return needed.empty() ? ""
+                        : "Do not stop " + name + " yet: " + partitions_text(needed)
+                            + " would have no majority. kommanderctl status shows the cause.";
+}
+
 } // namespace
 
 void transfer(const options& line) {
@@ -134,11 +143,14 @@ void drain(const options& line) {
     std::this_thread::sleep_for(pause_between_tries);
   }
   news.end();
+  auto danger = danger_of_stop(cluster, member.id);
   screen out;
   if (line.json)
-    return out.write_json({{"node", name}, {"transferred", total}});
-  out.write(name + " leads no partition: " + counted(total, "leader") + " transferred. Stop it soon: the cluster "
-            + "balances its leaders again after leader_balancer_interval, by default 10 s.");
+    return out.write_json({{"node", name}, {"transferred", total}, {"can_stop", danger.empty()}});
+  out.write(name + " leads no partition: " + counted(total, "leader") + " transferred.");
+  if (!danger.empty())
+    return out.write(danger, tone::bad, "! ");
+  out.write("Stop it soon: the cluster balances its leaders again after leader_balancer_interval, by default 10 s.");
 }
 
 void maintain(const options& line) {
@@ -152,12 +164,16 @@ void maintain(const options& line) {
   auto answer = cluster.ask(cluster.any_node(), request, timeout + patience);
   news.end();
   check("maintenance of " + name, answer ? failure{answer->code, answer->reason} : answer.error());
+  auto danger = line.on ? danger_of_stop(cluster, member.id) : "";
   screen out;
   if (line.json)
-    return out.write_json({{"node", name}, {"maintenance", line.on}});
-  out.write(line.on ? name + " is in maintenance and leads no partition. It can be stopped. When it runs again: "
-                        + "kommanderctl maintenance off " + name
-                    : name + " is no longer in maintenance. It gets leaders again when the cluster balances them.");
+    return out.write_json({{"node", name}, {"maintenance", line.on}, {"can_stop", line.on && danger.empty()}});
+  if (!line.on)
+    return out.write(name + " is no longer in maintenance. It gets leaders again when the cluster balances them.");
+  out.write(name + " is in maintenance and leads no partition.");
+  if (!danger.empty())
+    return out.write(danger, tone::bad, "! ");
+  out.write("It can be stopped. When it runs again: kommanderctl maintenance off " + name);
 }
 
 void remove_node(const options& line) {

@@ -21,12 +21,13 @@ report ask_member(session& cluster, node_id id) {
   auto node = cluster.node(id);
   if (!node)
     return {node.error(), {}};
-  auto status = cluster.ask(*node, get_status{});
+  constexpr std::chrono::seconds status_time{15}; // thousands of busy partitions answer one after the other
   auto seen = cluster.ask(*node, get_membership{});
-  if (status && seen)
+  auto status = seen ? cluster.ask(*node, get_status{}, status_time) : seen.error();
+  if (status)
     return {std::move(status), *seen};
   cluster.forget(*node);
-  return {status ? seen.error() : status.error(), {}};
+  return {status.error(), {}};
 }
 
 /// Returns the state of a member without a report, from the reports of the others.

@@ -84,6 +84,9 @@ struct warning {
 /// Returns the warnings, severe ones first.
 std::vector<warning> warnings_of(const survey& seen);
 
+/// Returns the partitions that have no working majority without this node.
+std::vector<kommander::partition_id> partitions_that_need(const survey& seen, kommander::node_id node);
+
 /// Returns for example "partitions 1 to 4 and 7".
 std::string partitions_text(const std::vector<kommander::partition_id>& ids);
 

@@ -87,10 +87,16 @@ std::vector<node_id> unable_voters(const survey& seen, const partition_view& par
 }
 
 void add_missing_leaders(const survey& seen, std::vector<warning>& out) {
+  auto has_reports = std::ranges::count(seen.nodes, health::up, &node_view::state) > 0;
+  if (!has_reports)
+    out.push_back({true,
+                   "No member has sent its state in time, so the leaders are not known.",
+                   "Repeat the command. If this continues, look for overloaded machines.",
+                   {}});
   ids leaderless;
   std::map<std::vector<node_id>, ids> blocked;
   for (const auto& partition : seen.partitions) {
-    if (!partition.has_majority || partition.leader)
+    if (!partition.has_majority || partition.leader || !has_reports)
       continue;
     auto unable = unable_voters(seen, partition);
     auto can_elect = 2 * (partition.voters.size() - unable.size()) > partition.voters.size();
@@ -126,6 +132,18 @@ void add_upgrade(const survey& seen, std::vector<warning>& out) {
                    "An upgrade is in progress: " + old_ones + " still has the older release.",
                    "Install the new release there. Its new features wait for that.",
                    {}});
+}
+
+/// After the eviction of a dead member, all remaining ones are healthy.
+void add_few_voters(const survey& seen, std::vector<warning>& out) {
+  auto voters = seen.map.roster.in_role(member_role::voter).size();
+  if (voters != 2 && voters >= seen.map.replication_factor)
+    return;
+  out.push_back({false,
+                 "The cluster has only " + counted(voters, "voter")
+                   + (voters <= 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
+                 "The cluster removes members that stay dead. Start them again, or add a node.",
+                 {}});
 }
 
 bool leads(const node_view& node) {
@@ -277,9 +295,26 @@ std::vector<warning> warnings_of(const survey& seen) {
   add_replicas(seen, result);
   add_members(seen, named, result);
   add_links(seen, result);
+  add_few_voters(seen, result);
   add_upgrade(seen, result);
   add_lag(seen, result);
   std::ranges::stable_partition(result, &warning::is_severe);
+  return result;
+}
+
+ids partitions_that_need(const survey& seen, node_id node) {
+  ids result;
+  for (const auto& partition : seen.partitions) {
+    auto unable = unable_voters(seen, partition);
+    auto remains = [&](node_id voter) {
+      const auto* found = seen.find(voter);
+      return voter != node && found != nullptr && found->state <= health::hidden
+             && std::ranges::count(unable, voter) == 0;
+    };
+    if (std::ranges::count(partition.voters, node) > 0
+        && 2 * std::ranges::count_if(partition.voters, remains) <= std::ssize(partition.voters))
+      result.push_back(partition.id);
+  }
   return result;
 }
 

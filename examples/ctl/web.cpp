@@ -45,11 +45,13 @@ std::string reason_in(const std::string& body) {
 
 } // namespace
 
-web_node::web_node(session& cluster, const options& line, const member_info& node)
+web_node::web_node(session& cluster, const options& line, const member_info& node, std::chrono::seconds silence_max)
   : token_{token_in(line.http_token_file)} {
   auto name = cluster.name_of(node.id);
   auto handle = cluster.node(node.id);
   auto answer = handle ? cluster.ask(*handle, get_settings{}) : result<node_settings>{handle.error()};
+  if (!answer && answer.error().code == status::unauthorized)
+    throw ending{exit_status::refused, name + " does not tell its HTTP port: " + answer.error().message};
   if (!answer)
     throw ending{exit_status::unreachable, name + " does not answer: " + answer.error().message};
   std::map<std::string, std::string> settings;
@@ -65,7 +67,7 @@ web_node::web_node(session& cluster, const options& line, const member_info& nod
                                               security.private_key_file);
   if (!security.authorities_file.empty())
     client_->set_ca_cert_path(security.authorities_file);
-  client_->set_read_timeout(answer_time_max);
+  client_->set_read_timeout(std::min(answer_time_max, silence_max));
   client_->set_keep_alive(true);
 }
 

@@ -32,7 +32,8 @@ struct web_answer {
 class web_node {
 public:
   /// Asks the node for the settings of its port. Throws `ending` if it has none, or does not answer.
-  web_node(session& cluster, const options& line, const kommander::member_info& node);
+  web_node(session& cluster, const options& line, const kommander::member_info& node,
+           std::chrono::seconds silence_max = std::chrono::seconds::max());
   ~web_node();
   web_node(web_node&&) noexcept;
 

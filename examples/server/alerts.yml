@@ -20,6 +20,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} members of the cluster do not answer"
+      - alert: KommanderMemberLost
+        expr: max(quantile_over_time(0.9, kommander_members{state="all"}[1d])) - max(kommander_members{state="all"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster has lost {{ $value }} members since yesterday"
+      - alert: KommanderNodeUnreachable
+        expr: up{job="kommander"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sends no metrics"
       - alert: KommanderFollowerBehind
         expr: kommander_follower_lag_entries > 10000
         for: 5m

@@ -199,7 +199,8 @@ void warn_of_members(const cluster_facts& facts, const json& members, bool is_st
     if (member["maintenance"])
       continue; // it may be down
     if (has_other_disk(facts, node_id{member["id"].get<std::uint64_t>()}))
-      out.push_back(warning("Member " + name + " is connected but does not answer: its disk is empty, or it hangs.",
+      out.push_back(warning("Member " + name
+                              + " is connected but does not answer: its disk is empty, or it hangs or is overloaded.",
                             "Keep it running. With an empty disk, it returns by itself when a majority of the voters "
                             "runs with their disks."));
     else if (member["health"] == "dead")
@@ -211,6 +212,16 @@ void warn_of_members(const cluster_facts& facts, const json& members, bool is_st
       out.push_back(warning("Member " + name + " does not answer.",
                             "Look at its process and at the network. It counts as dead if this continues."));
   }
+}
+
+/// After the eviction of a dead member, all remaining ones are healthy.
+void warn_of_few_voters(const cluster_facts& facts, json& out) {
+  auto voters = facts.members.roster.in_role(member_role::voter).size();
+  if (voters == 2 || voters < facts.map.replication_factor)
+    out.push_back(
+      warning("The number of voters is only " + std::to_string(voters)
+                + (voters <= 2 ? ", so the next failure stops all writes." : ", below the replication factor."),
+              "The cluster removes members that stay dead. Start them again, or add a node."));
 }
 
 /// A pair of nodes may lose its connection although both answer here.
@@ -277,6 +288,7 @@ json warnings_of(const cluster_facts& facts, const partition_table& partitions, 
   warn_of_leaders(facts, partitions, result);
   warn_of_members(facts, members, !result.empty(), result);
   warn_of_links(facts, result);
+  warn_of_few_voters(facts, result);
   member_names names{facts.members.roster};
   for (const auto& [node, status] : facts.statuses)
     for (const auto& partition : status.partitions)

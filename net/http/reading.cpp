@@ -36,7 +36,7 @@ std::string obstacle_of(const partition_status& partition) {
   return partition.restored ? "" : "delivers the entries before the start of this node";
 }
 
-http_answer readyz(const http_services& services, const http_question& question) {
+http_answer readyz(const http_services& services, const http_question& question) try {
   auto partitions = services.ready.look(services.node);
   std::string lines;
   auto is_ready = !partitions.empty();
@@ -47,6 +47,8 @@ http_answer readyz(const http_services& services, const http_question& question)
                + (obstacle.empty() ? "ok" : obstacle) + "\n";
   }
   return {is_ready ? 200 : 503, lines + (is_ready ? "ready\n" : "not ready\n"), "text/plain"};
+} catch (const problem& why) {
+  return {503, "[-] " + why.reason + "\nnot ready\n", "text/plain"};
 }
 
 http_answer metrics(const http_services& services, const http_question&) {
@@ -176,7 +178,9 @@ http_answer decide(const http_services& services, const http_question& question)
   auto ticket = parse_timestamp(text);
   if (!ticket)
     throw bad_input("ticket is \"" + text + "\", but must be the ticket of a proposal, for example 1700000000000.0@1");
-  return propose_with(services, question, Decision{question.partition(), *ticket});
+  return propose_with(
+    services, question,
+    Decision{.partition = question.partition(), .ticket = *ticket, .key_hash = key_hash_in(question.body)});
 }
 
 http_answer ask_machine(const http_services& services, const http_question& question) {
@@ -215,8 +219,8 @@ constexpr http_route reading_table[] = {
   {"GET", "/v1/events", http_right::reading, "", nullptr},
   {"POST", "/v1/partitions/{}/propose", http_right::reading,
    "type payload payload_base64 payloads payloads_base64 key client sequence auto_commit timeout_ms", propose_entries},
-  {"POST", "/v1/partitions/{}/commit", http_right::reading, "ticket timeout_ms", decide<commit_proposal>},
-  {"POST", "/v1/partitions/{}/rollback", http_right::reading, "ticket timeout_ms", decide<rollback_proposal>},
+  {"POST", "/v1/partitions/{}/commit", http_right::reading, "ticket key timeout_ms", decide<commit_proposal>},
+  {"POST", "/v1/partitions/{}/rollback", http_right::reading, "ticket key timeout_ms", decide<rollback_proposal>},
   {"POST", "/v1/partitions/{}/query", http_right::reading, "payload payload_base64 policy key timeout_ms", ask_machine},
 };
 

@@ -75,6 +75,12 @@ json peer_value(const peer_status& from, const member_names& names) {
           {"snapshot_bytes", from.snapshot_bytes}};
 }
 
+/// Null: this node has not heard the member, or is the member.
+json silence_of(const membership& from, node_id id) {
+  auto found = std::ranges::find(from.peers, id, [](const peer_contact& peer) { return peer.node.id; });
+  return found != from.peers.end() && found->heard ? json(found->silent_for.count()) : json();
+}
+
 std::string_view health_of(const membership& from, node_id id) {
   if (std::ranges::find(from.dead, id) != from.dead.end())
     return "dead";
@@ -135,7 +141,8 @@ json to_json(const membership& from) {
                       {"role", to_string(member.role)},
                       {"maintenance", member.maintenance},
                       {"format", member.format},
-                      {"health", health_of(from, member.id)}});
+                      {"health", health_of(from, member.id)},
+                      {"silent_for_ms", silence_of(from, member.id)}});
   return result;
 }
 

@@ -87,6 +87,8 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK_EQUAL(json_at(json, "$.members[2].state"), "up");
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[4].partition"), "4");
     CAF_CHECK_EQUAL(json_at(json, "$.warnings"), "[]");
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"partitions", "9", "--json"}, refused), "$.error"), "refused");
+    CAF_CHECK(has(json_at(output_of(servers, {"stats", "--json"}, wrong_usage), "$.reason"), "no command"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"members", "--json"}), "$.members[0].name"), "n1");
     CAF_CHECK(has(output_of(servers, {"partitions", "2"}), "Replicas"));
     CAF_CHECK(has(output_of(servers, {"partitions", "9"}, refused), "no partition 9"));
@@ -162,6 +164,10 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
     CAF_CHECK(eventually([&] { return has(run_ctl(servers, {0}, {"prefer"}).output, "n3"); }));
     CAF_CHECK(has(output_of(servers, {"prefer", "--none", "--partition", "1"}), "Removed"));
     output_of(servers, {"prefer", "n3", "--none"}, wrong_usage);
+    CAF_CHECK(has(output_of(servers, {"maintenance", "on", "n3"}), "It can be stopped"));
+    servers.kill(2);
+    CAF_CHECK(has(output_of(servers, {"maintenance", "on", "n2"}), "Do not stop n2 yet: partitions 0 to 2"));
+    CAF_CHECK(has(output_of(servers, {"drain", "n2"}), "Do not stop n2 yet"));
   });
 }
 
@@ -171,6 +177,7 @@ CAF_TEST(dead members are removed and running ones leave) {
     servers.kill(1);
     CAF_CHECK(has(output_of(servers, {"remove-member", "n2", "--yes"}), "n2 is no longer a member."));
     CAF_CHECK(user.await_voters(0, {0, 2}));
+    CAF_CHECK(has(output_of(servers, {"status"}), "The cluster has only 2 voters"));
     CAF_CHECK(has(output_of(servers, {"remove-member", "n3", "--yes"}), "It still runs: stop it"));
     CAF_CHECK(user.await_voters(0, {0}));
   });
@@ -193,7 +200,8 @@ CAF_TEST(nodes with a secret accept only programs that know it) {
     auto name = "--cluster-id=" + options.cluster_id;
     CAF_CHECK(has(output_of(servers, {"status"}, unreachable), "--client-secret-file"));
     CAF_CHECK(has(output_of(servers, {"status", known, name}), "3 of 3 members up"));
-    CAF_CHECK(has(output_of(servers, {"create", known, name}, refused), "client_rights"));
+    for (const auto* command : {"create", "check", "events"})
+      CAF_CHECK(has(output_of(servers, {command, known, name}, refused), "client_rights"));
     CAF_CHECK(has(output_of(servers, {"status", "--client-secret-file=/nowhere"}, wrong_usage), "/nowhere"));
   });
 }
@@ -233,6 +241,8 @@ CAF_TEST(events and entries are printed line by line) {
                     "Said");
     CAF_CHECK(has(output_of(servers, {"log", "1"}), "noop"));
     output_of(servers, {"log", "9"}, refused);
+    output_of(servers, {"backup", servers.scratch() / "backup"});
+    CAF_CHECK(std::filesystem::status(servers.scratch() / "backup").permissions() == std::filesystem::perms::owner_all);
   });
 }
 

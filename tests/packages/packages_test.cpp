@@ -59,8 +59,9 @@ void run_on_machines(const std::string& script) {
 CAF_TEST(the packages name what they need and what they contain) {
   auto fields = run("for p in " + packages() + "/*.deb; do dpkg-deb --field $p Package Version Depends; done");
   for (const auto* part : {"Package: libkommander-dev", "Package: kommander-server", "Package: kommanderctl",
-                           "libcaf-dev", "libcaf-io0.17", "librocksdb7", "adduser"})
+                           "libcaf-dev", "libcaf-io0.17", "adduser"})
     CAF_CHECK(fields.says(part));
+  CAF_CHECK(fields.says("librocksdb7") || fields.says("librocksdb9")); // Debian 12, 13
   auto files = run("for p in " + packages() + "/*.deb; do dpkg-deb --contents $p; done");
   for (const auto* part :
        {"./usr/lib/libkommander.a", "./usr/include/kommander/kommander.hpp", "./usr/lib/cmake/kommander/",

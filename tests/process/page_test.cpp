@@ -68,7 +68,7 @@ private:
 
 } // namespace
 
-CAF_TEST(the page shows a killed leader and keeps the focus) {
+CAF_TEST(the page drains a node and shows a killed leader and keeps the focus) {
   if (std::system("command -v chromium >/dev/null 2>&1") != 0) {
     CAF_MESSAGE("SKIPPED: chromium is not installed");
     CAF_CHECK(true);
@@ -78,14 +78,28 @@ CAF_TEST(the page shows a killed leader and keeps the focus) {
   std::vector ports{next_port(), next_port(), next_port()};
   options.security = [ports](std::size_t node) { return std::vector{"--http-port=" + std::to_string(ports.at(node))}; };
   with_cluster(options, [&](cluster& servers, client& user) {
-    auto leader = user.leader_of(1, 0).node;
-    auto witness = (leader + 1) % 3;
+    auto witness = user.leader_of(1, 0).node;
     browser page{servers.scratch(),
                  "http://" + servers.raft_address(witness).host + ":" + std::to_string(ports[witness])};
     auto shows = [&](const std::string& text) {
       return eventually([&] { return page.holds("document.body.innerText.includes('" + text + "')"); });
     };
     CAF_REQUIRE(shows("All 2 partitions have a leader"));
+    auto press = [&](const std::string& where, const std::string& label, std::size_t position) {
+      return page.holds("[...document.querySelectorAll('" + where + " button')].filter(x => x.innerText.startsWith('"
+                        + label + "'))[" + std::to_string(position) + "].click(), true");
+    };
+    CAF_CHECK(press("#members", "Drain", witness));
+    CAF_CHECK(shows("Transfer all leaderships of " + cluster::name_of(witness)));
+    CAF_CHECK_EQUAL(user.leader_of(1, 0).node, witness); // until the question has an answer
+    CAF_CHECK(page.holds("document.activeElement.innerText === 'Cancel'"));
+    CAF_CHECK(press("dialog", "Drain", 0));
+    auto leader = witness;
+    CAF_REQUIRE(eventually([&] { return (leader = user.leader_of(1, 0).node) != witness; }));
+    CAF_CHECK(eventually([&] { return page.holds("!document.querySelector('dialog[open]')"); }));
+    page.holds("openPartition(1)");
+    CAF_CHECK(shows(cluster::name_of(leader) + " leads in term"));
+    page.holds("document.querySelectorAll('dialog').forEach(x => x.close())");
     page.holds("document.querySelector('#members button').focus()");
     servers.kill(leader);
     auto killed = std::chrono::steady_clock::now();
