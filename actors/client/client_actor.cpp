@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "actors/client/client_core.hpp"
+#include "actors/client/connector_actor.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
@@ -30,20 +31,8 @@ struct connect_again {
 /// Timer message: look for new members.
 struct roster_tick {};
 
-/// Request to a connector.
-struct connect_now {
-  endpoint where;
-};
-
-struct connect_outcome {
-  raft_actor handle;        ///< Invalid after a failure.
-  std::string problem = {}; ///< Cause of the failure.
-  node_info found = {};     ///< Node that has answered. Id 0: not asked.
-};
-
 using client_base = cafx::extended<client_actor, void(client_tick), void(connect_again), void(roster_tick)>;
 using roster_timer = cafx::typed<void(roster_tick)>;
-using connector_actor = cafx::typed<connect_outcome(connect_now)>;
 
 } // namespace
 
@@ -51,8 +40,6 @@ using connector_actor = cafx::typed<connect_outcome(connect_now)>;
 
 KOMMANDER_LOCAL_MESSAGE(20'270, kommander::client_tick)
 KOMMANDER_LOCAL_MESSAGE(20'271, kommander::connect_again)
-KOMMANDER_LOCAL_MESSAGE(20'272, kommander::connect_now)
-KOMMANDER_LOCAL_MESSAGE(20'273, kommander::connect_outcome)
 KOMMANDER_LOCAL_MESSAGE(20'274, kommander::roster_tick)
 
 namespace kommander {
@@ -72,34 +59,6 @@ constexpr milliseconds timeout_max{std::chrono::hours{24}};
 using write_promise = caf::typed_response_promise<client_write_result>;
 using read_promise = caf::typed_response_promise<client_read_result>;
 using query_promise = caf::typed_response_promise<client_query_result>;
-
-/// Asks the node for its identity, unless the configuration has its id and names no cluster.
-connect_outcome identify(const raft_actor& node, const endpoint& where, milliseconds timeout,
-                         const client_security& wanted) {
-  auto names_cluster = wanted.cluster_id != client_security{}.cluster_id;
-  if (wanted.node && !names_cluster)
-    return {node};
-  auto state = call(node, get_status{{system_partition}}, timeout);
-  if (!state)
-    return {{}, to_string(where) + " accepts connections, but does not answer"};
-  if (names_cluster && state->cluster_id != wanted.cluster_id)
-    return {
-      {}, to_string(where) + " belongs to cluster \"" + state->cluster_id + "\", not to \"" + wanted.cluster_id + "\""};
-  return {node, {}, wanted.node ? node_info{} : state->self};
-}
-
-/// Connecting blocks, so each remote node has a connector with a thread of its own.
-connector_actor::behavior_type connector(connector_actor::pointer self, milliseconds timeout,
-                                         const client_security& security) {
-  cafx::use_library_handlers(self);
-  return {
-    [=](const connect_now& order) {
-      const auto& [where] = order;
-      auto found = connect(self->system(), where, timeout, security);
-      return found ? identify(*found, where, timeout, security) : connect_outcome{{}, found.error().message};
-    },
-  };
-}
 
 /// Holds the client weakly. A timer of its own would keep it alive without any handle.
 roster_timer::behavior_type remind(roster_timer::pointer self, milliseconds interval, caf::weak_actor_ptr client) {
@@ -347,6 +306,8 @@ private:
     auto bytes = request_bytes + write.key.size() + write.type.size();
     for (const auto& payload : write.payloads)
       bytes += payload.size();
+    if (auto problem = size_problem(bytes + write.payloads.size() * sizeof(std::uint64_t)); !problem.empty())
+      return refusal(status::payload_too_large, std::move(problem));
     auto key_hash = route_key(write.key);
     auto number = add({.key_hash = key_hash, .bytes = bytes}, write.timeout);
     if (!number)
@@ -373,6 +334,8 @@ private:
   caf::result<client_query_result> on_query(client_query& question) {
     auto key_hash = route_key(question.key);
     client_request wanted{key_hash, request_bytes + question.payload.size(), false, question.policy};
+    if (auto problem = size_problem(wanted.bytes); !problem.empty())
+      return client_query_result{{}, refused_query(status::payload_too_large, std::move(problem))};
     auto number = add(wanted, question.timeout);
     if (!number)
       return client_query_result{
@@ -381,6 +344,14 @@ private:
     queries_.emplace(number, asked_query{std::move(question), key_hash, promise, {}});
     go_on();
     return promise;
+  }
+
+  [[nodiscard]] std::string size_problem(std::size_t bytes) const {
+    auto is_remote = [](const auto& each) { return each.second.address.port != 0; };
+    if (bytes <= config_.request_bytes_max || std::ranges::none_of(nodes_, is_remote))
+      return {};
+    return "the request has about " + std::to_string(bytes) + " bytes, but request_bytes_max is "
+           + std::to_string(config_.request_bytes_max) + ": divide it";
   }
 
   static query_result refused_query(status code, std::string reason) {

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "actors/common/times.hpp"
+
 namespace kommander::detail {
 
 namespace {
@@ -64,6 +66,12 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
   } catch (const std::future_error&) { // the actor system ends
     return lost;
   }
+}
+
+std::chrono::milliseconds default_limit(const caf::strong_actor_ptr& receiver, std::chrono::milliseconds timeout) {
+  if (!receiver || receiver->node() == receiver->home_system->node())
+    return {};
+  return timeout.count() > 0 ? std::min(timeout, wait_time_max) + std::chrono::seconds{2} : std::chrono::minutes{1};
 }
 
 event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,

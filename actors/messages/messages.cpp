@@ -162,7 +162,8 @@ failure failure_of(const caf::error& why) {
             "the node does not accept this request from this client: changes and get_settings need client_rights = "
             "administration, and stop and join work only in the node's own process"};
   if (!cafx::is_status_error(why))
-    return {status::replication_failed, "the node does not run, or has ended"};
+    return {status::replication_failed, "the node does not run, or has ended, or its connection is closed, for example "
+                                        "after a request above the limit of its client port"};
   const auto& reason = why.context();
   return {static_cast<status>(why.code()),
           reason.match_elements<std::string>()

@@ -154,9 +154,9 @@ void partition_impl::on_messages(const peer_messages& received) {
       log_unknown_sender(message.from);
     else if (const auto* beat = std::get_if<heartbeat>(&message.body))
       note_snapshot_required(beat->snapshot_required);
+    if (core_.leader_id() == message.from && core_.current_term() == message.term)
+      freshness_.heard(message, now(), delivery_.handled());
   }
-  if (!received.messages.empty() && core_.leader_id() == received.messages.back().from)
-    leader_heard_at_ = now();
   stepped(received.messages.size());
 }
 

@@ -108,24 +108,33 @@ private:
   log_index durable_;
 };
 
-/// Copies the state of `from` as of `index`. `meanwhile` runs after the first part.
+/// Copies the state of `from` as of `index`. `meanwhile` runs after the first part. Like a node, it cuts the parts again.
 void copy_state(subject& from, subject& to, log_index index, std::size_t part_bytes,
                 const std::function<void()>& meanwhile = {}) {
   bytes cursor;
   std::uint64_t offset = 0;
+  std::string unsent;
+  auto send = [&](std::size_t size, bool last) {
+    import_state next{first, 9, index, offset, bytes{unsent.substr(0, size)}, last};
+    unsent.erase(0, size);
+    offset += size;
+    auto stored = to.ask<import_result>(to.machine().full, std::move(next));
+    expect(stored.ok, "the import was refused, perhaps because its parts end at other bytes than the exported ones: "
+                        + stored.reason);
+  };
   for (auto last = false; !last;) {
     auto part = from.ask<state_chunk>(from.machine().full, export_state{first, 1, index, cursor, part_bytes});
     expect(part.last || !part.cursor.empty(), "a part that is not the last one has an empty cursor");
     expect(part.last || !part.data.empty(), "a part that is not the last one is empty");
-    if (offset == 0 && meanwhile)
+    if (cursor.empty() && meanwhile)
       meanwhile();
     last = part.last;
-    import_state next{first, 9, index, offset, part.data, last};
-    offset += part.data.size();
     cursor = part.cursor;
-    auto stored = to.ask<import_result>(to.machine().full, std::move(next));
-    expect(stored.ok, "the import was refused: " + stored.reason);
+    unsent += part.data.view();
+    if (unsent.size() > 1)
+      send(unsent.size() / 2, false);
   }
+  send(unsent.size(), true);
   caf::anon_send(from.machine().full, end_export{first, 1});
 }
 

@@ -15,8 +15,9 @@ using machine_actor = divisible_state_machine::extend_with<query_handler>::exten
 /// changes which half is in use.
 struct hosted {
   int half = 0;
-  progress now;    ///< After the last write.
-  progress synced; ///< After a crash, at least.
+  progress now;          ///< After the last write.
+  progress synced;       ///< After a crash, at least.
+  std::string rest = {}; ///< A part of a snapshot may end within a record.
 };
 
 /// Returns the beginning of all keys of a half. Key 2 has the number of the half in use, and key 3 the cluster.
@@ -24,17 +25,17 @@ std::string prefix_of(partition_id id, int half) {
   return key_of(id.value(), static_cast<std::uint8_t>(half));
 }
 
-/// Passes each exported key with its record to `take`. Returns false if the data are damaged.
+/// Passes each exported key with its record to `take`. Returns the incomplete rest.
 template <class F>
-bool unpack(const bytes& data, F take) {
-  byte_reader in{data};
-  while (in.remaining() > 0) {
+std::string unpack(const bytes& data, F take) {
+  for (byte_reader in{data};;) {
+    auto rest = data.view().substr(data.size() - in.remaining());
     auto key = in.get_view();
     auto record = in.get_view();
-    if (in.ok())
-      take(key, record);
+    if (!in.ok())
+      return std::string{rest};
+    take(key, record);
   }
-  return in.complete();
 }
 
 class machine {
@@ -78,8 +79,7 @@ public:
   }
 
   state_chunk give(const export_state& request) {
-    if (request.cursor
-          .empty()) { // replicas with equal data export equal bytes, also if one of them has imported its data
+    if (request.cursor.empty()) { // so replicas with equal data export equal bytes, also after an import
       auto data = data_of(request.partition);
       write(request.partition, data, request.index, 0);
     }
@@ -96,7 +96,8 @@ public:
     if (part.offset == 0)
       discard(part.partition);
     records arriving{*db_, fresh};
-    if (!unpack(part.data, [&](auto key, auto record) { arriving.put_encoded(key, record); }))
+    own.rest = unpack(bytes{own.rest += part.data.view()}, [&](auto... record) { arriving.put_encoded(record...); });
+    if (part.last && !own.rest.empty())
       return {false, "the snapshot is damaged"};
     arriving.write();
     if (!part.last)
@@ -112,8 +113,9 @@ public:
 
   /// Deletes an unfinished import.
   void discard(partition_id id) {
-    auto half = partitions_.at(id).half;
-    erase(prefix_of(id, 1 - half), prefix_of(id, 2 - half));
+    auto& own = partitions_.at(id);
+    own.rest.clear();
+    erase(prefix_of(id, 1 - own.half), prefix_of(id, 2 - own.half));
   }
 
   state_chunk give(const export_range& request) {
@@ -127,7 +129,7 @@ public:
       return {true, {}}; // a restart delivers parts again
     if (part.offset == 0)
       erase(part.what.target, part.what);
-    if (!unpack(part.data, [&](auto key, auto record) { data.take_over(std::string{key}, record); }))
+    if (!unpack(part.data, [&](auto key, auto record) { data.take_over(std::string{key}, record); }).empty())
       return {false, "the moved data are damaged"};
     write(part.what.target, data, part.index, 1);
     return {true, {}};

@@ -1,7 +1,4 @@
 /// State machine of the store. One actor and one RocksDB database serve all partitions of a node.
-///
-///   auto machine = kv::spawn_machine(system, "store");
-///   auto node = kommander::spawn_raft(system, config, *machine);
 #pragma once
 
 #include <kommander/kommander.hpp>

@@ -29,6 +29,8 @@ result<item> store::get(const std::string& key) const {
 result<outcome> store::commit(const transaction& work) const {
   if (!work.key_hash())
     return invalid_argument("a transaction needs keys with the same part before the last '/'");
+  if (std::ranges::any_of(work.changes, [](const item& each) { return each.lease > INT64_MAX; }))
+    return invalid_argument("a lease must not be negative; use 0 for a key that stays");
   auto key = work.expected.empty() ? work.changes.front().key : work.expected.begin()->first;
   auto written = way_.write({key, transaction_type, bytes{encode(work)}});
   if (!written)

@@ -111,6 +111,9 @@ void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& recei
 failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,
                       std::function<void(cafx::message_content&)> answered);
 
+/// Returns the limit of a call without one. A node in another process may be paused, so its own timeouts are not enough.
+std::chrono::milliseconds default_limit(const caf::strong_actor_ptr& receiver, std::chrono::milliseconds timeout);
+
 /// Spawns a listener that gives all events of the type `wanted` to the handler.
 event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
                               std::function<void(const void*)> handler);
@@ -122,11 +125,17 @@ template <class Handle, class Request, class Answer = answer_of<Request>>
 result<Answer> call_unchecked(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
   static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
   result<Answer> received{failure{status::errored, "the receiver has sent an answer of another type"}};
-  auto why = detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(receiver),
-                                   caf::make_message(std::move(request)), limit, [&](cafx::message_content& content) {
-                                     if (auto answer = cafx::take<Answer>(content))
-                                       received = *std::move(answer);
-                                   });
+  auto target = caf::actor_cast<caf::strong_actor_ptr>(receiver);
+  std::chrono::milliseconds timeout{0};
+  if constexpr (requires { request.timeout; })
+    timeout = request.timeout;
+  if (limit.count() == 0)
+    limit = detail::default_limit(target, timeout);
+  auto why =
+    detail::send_and_wait(target, caf::make_message(std::move(request)), limit, [&](cafx::message_content& content) {
+      if (auto answer = cafx::take<Answer>(content))
+        received = *std::move(answer);
+    });
   if (why.code != status::success)
     return why;
   return received;
@@ -135,7 +144,8 @@ result<Answer> call_unchecked(const Handle& receiver, Request request, std::chro
 /// Sends a request and blocks until its answer. Only for ordinary threads: an actor and a handler of events use `ask`, or
 /// another thread. Each request ends in bounded time. If the receiver has ended, or the connection to it is lost, the
 /// outcome is unknown (`replication_failed`). After `limit`, the thread stops waiting, and the outcome is unknown as well
-/// (`proposal_timeout`). 0: no limit of its own.
+/// (`proposal_timeout`). 0: no limit in this process; for a node in another one, the `timeout` of the request and 2 s, or
+/// a minute if it has none.
 template <class Handle, class Request>
 call_result<answer_of<Request>> call(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
   auto answer = call_unchecked(receiver, std::move(request), limit);

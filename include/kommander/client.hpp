@@ -35,6 +35,8 @@ struct client_config {
   std::chrono::milliseconds reconnect_delay{200};     ///< Time between two attempts.
   std::uint64_t seed = 0; ///< Seed of the session ids; must be unique among all clients. 0: from the operating system.
   std::chrono::milliseconds roster_interval{1000}; ///< Time between two searches for new members, at least 1 ms.
+  /// Maximum size of a request, unless all nodes are in this process. A client port closes the connection after a larger one.
+  std::size_t request_bytes_max = client_port_limits{}.request_bytes_max;
 };
 
 /// Appends entries to the log of the partition that owns `key`: exactly once, even if nodes fail or keys move. Several

@@ -369,7 +369,7 @@ struct peer_status {
   log_index next;                          ///< Next entry to send.
   bool recently_active = false;            ///< True if the peer has answered recently.
   std::chrono::milliseconds silent_for{0}; ///< Time since the peer's last answer. 0: not known in an idle partition.
-  std::uint64_t lag = 0;                   ///< Entries of the leader that are not known to be on the peer's disk.
+  std::uint64_t lag = 0; ///< Entries that the peer lacks. Before its first answer: those of this term.
   catch_up_state state = catch_up_state::probing;       ///< State of the replication.
   snapshot_progress snapshot = snapshot_progress::none; ///< State of the snapshot transfer.
   std::uint64_t snapshot_bytes = 0;                     ///< Sent bytes of the current snapshot.

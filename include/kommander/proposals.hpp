@@ -48,12 +48,16 @@ public:
 };
 
 /// Appends entries to a partition's log. Several payloads are one proposal: consecutive indexes, all or nothing.
+/// The state machine may still refuse single ones.
 ///
 /// With `client` and `sequence`, a proposal may be repeated at any leader. It is applied once, and every success
 /// returns the position of the first attempt. A session begins with sequence 1, and each new proposal has the next
 /// number. The session ends when the client proposes nothing for an hour of log time. The log remembers the last 64
 /// answers. If the answer is no longer known, the result is `session_expired`. If a client may repeat its first request
 /// after more than an hour, that request must be safe to apply twice.
+///
+/// A pair of `client` and `sequence` names one proposal in the whole cluster, because sessions move with their keys. So
+/// use another `client` in each partition, and continue the numbers after a split or merge.
 struct propose {
   partition_id partition = {}; ///< Partition that receives the entries. Unset: the owner of `key_hash`.
   std::string type = {};       ///< Name that the application gives to the entries; 0 to 255 bytes.
@@ -149,7 +153,8 @@ struct query_result {
   status code = status::errored;
   bytes answer;    ///< Answer of the state machine.
   log_index index; ///< The answer includes at least the entries up to this one.
-  /// Policy `local`: time since this replica last heard from its leader. Newer writes may be missing.
+  /// Policy `local`: time since this replica was last known to be complete. Only newer writes may be missing, apart from
+  /// delays of the network. In an idle partition, the age grows although nothing is missing.
   std::chrono::milliseconds age{0};
   node_info leader;   ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user; empty on success.

@@ -110,6 +110,8 @@ struct end_export {
 /// Part of a state that another node has exported. Each part follows the answer to the previous one. The machine stores
 /// the parts separately. With the last part it replaces its state atomically and durably, and `index` becomes its
 /// durable index. Offset 0 starts a new import and discards an unfinished one.
+///
+/// The state is one stream of bytes. A part may end at any byte of it, also within an exported part.
 struct import_state {
   partition_id partition;
   std::uint64_t session = 0;
@@ -163,7 +165,7 @@ struct export_range {
 /// which replaces the earlier parts of the same operation. Parts may be applied at once, because nothing reads or
 /// writes these keys before the last part. The machine must remember which keys came with the latest operation, also in
 /// `export_state`, because a `drop_range` may remove them. If the leader's machine answers an `error` or `ok == false`,
-/// the operation is rolled back.
+/// the operation is rolled back. Unlike in `import_state`, each part is exactly one exported part.
 struct import_range {
   moving_state what;
   log_index index;

@@ -119,6 +119,7 @@ CAF_TEST(an entry at which every state machine throws can be removed on all node
   auto poison = send(cluster, {"poison"});
   CAF_CHECK(poison.code == status::success); // the entry is committed and remains
   CAF_CHECK(poison.reason.find("not applied") != std::string::npos);
+  CAF_CHECK(parse_timestamp(poison.reason.substr(poison.reason.rfind(' ') + 1)) == poison.ticket);
   // Each leader refuses further entries, but accepts the decision.
   propose_result skipped;
   for (auto tries = 0; tries < 200 && skipped.code != status::success; ++tries) {

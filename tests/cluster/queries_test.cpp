@@ -49,6 +49,21 @@ CAF_TEST(a local answer has an age) {
   CAF_CHECK(old.age >= 9s && old.age < 12s);
 }
 
+CAF_TEST(heartbeats do not hide the age of a replica without entries) {
+  word_cluster x;
+  auto behind = x.follower();
+  x.network->lose([=](const raft_message& message) {
+    return message.to == node_id{behind} && std::holds_alternative<append_request>(message.body);
+  });
+  CAF_REQUIRE(x.call(x.leader_of(p), propose{p, "a", "x"}));
+  x.scheduler.run_for(30s);
+  query question{p, bytes{"a"}, read_policy::local};
+  CAF_CHECK(ask(x, behind, question).age >= 30s); // virtual time
+  x.lose<>();
+  x.wait_until([&] { return ask(x, behind, question).age < 1s; }, "the replica catches up");
+  CAF_CHECK(ask(x, behind, question).answer.view() == "x ");
+}
+
 CAF_TEST(an exception of a query is its reason and the state machine goes on) {
   word_cluster x;
   auto refused = ask(x, x.follower(), {p, {}});

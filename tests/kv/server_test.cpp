@@ -162,6 +162,15 @@ CAF_TEST(the store is linearizable while each server is paused in turn) {
   CAF_CHECK_EQUAL(linearizability::check(counter.history).why, "");
 }
 
+CAF_TEST(a call to a paused server ends after the timeout of its request) {
+  servers x;
+  x.start("--initial-cluster=" + x.member(0));
+  auto node = x.reach(0);
+  x.running[0].signal(SIGSTOP);
+  CAF_REQUIRE(test::eventually([&] { return x.running[0].stopped(); }));
+  CAF_CHECK(call(node, query{.timeout = std::chrono::milliseconds{1}}).error().code == status::proposal_timeout);
+}
+
 CAF_TEST(an idle client finds a new member before its only node leaves) {
   servers x;
   x.start("--initial-cluster=" + x.member(0));
@@ -170,6 +179,7 @@ CAF_TEST(an idle client finds a new member before its only node leaves) {
   auto client = spawn_client(system, {.nodes = {{.address = {x.host, x.client_ports[0]}}}}).value();
   kv::store store{client};
   CAF_CHECK(store.put("users/ann", "Ann"));
+  CAF_CHECK(store.put("users/big", std::string(7 << 20, 'x')).error().code == status::payload_too_large);
   x.start("--join=" + x.member(0));
   auto first = x.reach(0);
   CAF_CHECK(

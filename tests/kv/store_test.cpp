@@ -37,6 +37,7 @@ void use_all(const kv::store& store) {
     store.commit(kv::transaction{}.expect("users/bob", created->changed).remove("users/bob").put("users/rob", "Bob"));
   CAF_CHECK(moved && moved->applied);
   CAF_CHECK(!store.commit(kv::transaction{}.put("users/eve", "Eve").put("pets/eve", "Eve")));
+  CAF_CHECK(!store.put("users/eve", "Eve", -1ms));
   auto all = store.scan("users/", {}, 1);
   CAF_REQUIRE(all && all->items.size() == 1);
   CAF_CHECK_EQUAL(all->items[0].value, "Anna");
@@ -111,7 +112,10 @@ CAF_TEST(one node of the process is enough to use the store) {
 
 CAF_TEST(logs are compacted and a new node receives the store) {
   testing::cluster_options options;
-  options.adjust = [](raft_config& config) { config.compact_every_operations = 20; };
+  options.adjust = [](raft_config& config) {
+    config.compact_every_operations = 20;
+    config.snapshot_chunk_bytes = 1000; // parts end within records
+  };
   store_cluster x{options};
   auto store = x.store();
   for (auto i = 0; i < 200; ++i) {

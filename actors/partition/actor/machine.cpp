@@ -50,8 +50,8 @@ void partition_impl::on_thrown(const std::string& thrown) {
                         : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back().index);
   auto remedy = is_known
                   ? "start the node with a corrected state machine, or remove the entry on all nodes: "
-                    "rollback_proposal with its ticket, {"
-                      + std::to_string(outstanding_ticket_.time) + ", " + std::to_string(outstanding_ticket_.node) + "}"
+                    "rollback_proposal or `kommanderctl rollback` with its ticket, "
+                      + to_string(outstanding_ticket_)
                   : "restart the node: it then delivers the entries one at a time, and the error names the entry";
   auto reason = "the state machine has thrown at " + where + " of partition " + to_string(partition_) + ": " + thrown
                 + ". It receives no further entries of this partition on this node; " + remedy;

@@ -18,6 +18,7 @@
 #include "actors/partition/commit_meter.hpp"
 #include "actors/partition/delivery_core.hpp"
 #include "actors/partition/partition_actor.hpp"
+#include "actors/partition/replica_freshness.hpp"
 #include "actors/partition/snapshot_stream.hpp"
 #include "actors/partition/stale_goal_filter.hpp"
 #include "actors/partition/voter_clocks.hpp"
@@ -456,8 +457,8 @@ private:
 
   leadership reported_;
   bool quarantined_ = false;
-  bool campaigned_ = false;      ///< True if it campaigned at the last output.
-  time_point leader_heard_at_{}; ///< Time of the last message from the leader.
+  bool campaigned_ = false; ///< True if it campaigned at the last output.
+  replica_freshness freshness_;
   time_point missing_log_due_{}; ///< Next time to log the members that do not answer.
   time_point unknown_sender_logged_at_{};
   log_index last_at_tick_;        ///< End of the log at the last tick …

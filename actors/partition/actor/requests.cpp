@@ -76,7 +76,7 @@ void partition_impl::deliver_read(read_promise& read, read_result barrier) {
 
 /// A leader that no longer hears a majority may have a successor.
 std::chrono::milliseconds partition_impl::contact_age() {
-  auto heard = leader_heard_at_;
+  auto heard = freshness_.complete_at(delivery_.handled());
   if (const auto* self = std::get_if<leader>(&core_.role())) {
     const auto& group = core_.configurations().current();
     std::vector<time_point> answers;
