@@ -251,7 +251,7 @@ result<backup_content> read_sealed_backup(const std::string& folder) {
       return failure{status::storage_failed, path + " is damaged: it has " + std::to_string(found->bytes)
                                                + " bytes instead of " + expected["bytes"].dump()
                                                + ". Use another backup"};
-    if (found->hash != expected["xxh3"])
+    if (expected["xxh3"] != nlohmann::ordered_json(found->hash))
       return failure{status::storage_failed, path + " is damaged: its digest is wrong. Use another backup"};
   }
   return read_backup(folder, (*content)["time_ms"].get<std::uint64_t>());
