@@ -17,11 +17,12 @@ endfunction()
 add_library(kommander_cold INTERFACE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kommander_cold INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
-  # From GCC 13 on, -O2 implies this option on x86, and a precompiled header is only valid with the same options.
+  # From GCC 13 on, -O2 implies these options on x86, and a precompiled header is only valid with the same options.
   include(CheckCXXCompilerFlag)
   check_cxx_compiler_flag(-munroll-only-small-loops kommander_has_small_loops)
   if(kommander_has_small_loops)
-    target_compile_options(kommander_flags INTERFACE -munroll-only-small-loops)
+    target_compile_options(kommander_cold INTERFACE
+                           "$<$<CONFIG:Release,RelWithDebInfo>:-munroll-only-small-loops;-mvzeroupper>")
   endif()
 endif()
 

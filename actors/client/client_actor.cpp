@@ -164,7 +164,6 @@ public:
     core_.tick(now());
     for (auto& node : std::exchange(config_.nodes, {}))
       add_node(node);
-    timer_ = system().spawn(remind, std::min(config_.roster_interval, timeout_max), caf::weak_actor_ptr{ctrl()});
     go_on();
     return {
       [this](client_write& x) { return on_write(x); },
@@ -281,6 +280,8 @@ private:
   void use(node_id id, const raft_actor& handle, bool local) {
     nodes_.at(id).handle = handle;
     nodes_.at(id).owes_roster = false;
+    if (!timer_)
+      timer_ = system().spawn(remind, std::min(config_.roster_interval, timeout_max), caf::weak_actor_ptr{ctrl()});
     monitor(handle);
     core_.connected(id, local);
   }
@@ -293,6 +294,8 @@ private:
     auto& [id, node] = *found;
     log_->info("{} is disconnected", name_of(id));
     node.handle = raft_actor{};
+    if (std::ranges::all_of(nodes_, [](const auto& each) { return !each.second.handle; }))
+      caf::anon_send_exit(std::exchange(timer_, {}), caf::exit_reason::user_shutdown);
     core_.tick(now());
     core_.disconnected(id);
     if (node.connector)
@@ -524,9 +527,9 @@ private:
   std::map<request_number, open_read> reads_;
   std::map<request_number, asked_query> queries_;
   std::set<partition_id> hidden_leaders_; ///< Partitions with a leader that has no known client port.
-  roster_timer timer_;
-  roster_version roster_version_; ///< Newest known one.
-  node_id roster_node_;           ///< Node that was last asked for the roster.
+  roster_timer timer_;                    ///< Null while no node is connected.
+  roster_version roster_version_;         ///< Newest known one.
+  node_id roster_node_;                   ///< Node that was last asked for the roster.
   bool ticks_ = false;
 };
 

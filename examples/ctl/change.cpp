@@ -127,8 +127,8 @@ void remove(const options& line) {
   auto map = cluster.read(get_partition_map{});
   if (const auto* found = map.find(id);
       found != nullptr && found->routed && found->state != partition_state::removed && !line.allow_unowned_keys)
-    throw ending{exit_status::refused,
-                 name_of(id) + " owns keys: merge it into a neighbour, or add --allow-unowned-keys"};
+    throw ending{exit_status::refused, name_of(id) + " owns key hashes " + to_string(found->range)
+                                         + ": merge it into a neighbour, or add --allow-unowned-keys"};
   if (line.force) {
     const auto seen = look_at(cluster);
     auto leads = [&](const partition_view& x) { return x.id == id && x.leader_answers; };

@@ -260,7 +260,7 @@ CAF_TEST(without a node every request ends at its deadline) {
   auto result = all.x.nodes->await(answer).result;
   CAF_CHECK(outcome(result.code) == proposal_outcome::not_applied);
   CAF_CHECK(!result.reason.empty());
-  // An idle client has no timer.
+  // An idle client without a node has no timer.
   all.x.nodes->scheduler.run_for(1s);
   auto before = all.x.nodes->scheduler.steps();
   all.x.nodes->scheduler.run_for(1min);

@@ -47,7 +47,8 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
   CAF_CHECK(get(client, "/v1/partitions/1").content["members"][0]["role"] == "leader");
   CAF_CHECK(get(client, "/v1/operations").content.is_array());
   CAF_CHECK(get(client, "/v1/settings").content["http_port"] == std::to_string(node.port));
-  auto cluster = get(client, "/v1/cluster").content;
+  json cluster; // the node may have made its last survey before the election
+  test::eventually([&] { return (cluster = get(client, "/v1/cluster").content)["members"][0]["leads"] == 2; });
   CAF_MESSAGE(cluster.dump());
   CAF_CHECK(cluster["partitions"]["leader"] == (json{0, 0}));
   CAF_CHECK(cluster["members"][0]["leads"] == 2);

@@ -97,9 +97,7 @@ CAF_TEST(the page drains a node and shows a killed leader and keeps the focus) {
     auto leader = witness;
     CAF_REQUIRE(eventually([&] { return (leader = user.leader_of(1, 0).node) != witness; }));
     CAF_CHECK(eventually([&] { return page.holds("!document.querySelector('dialog[open]')"); }));
-    page.holds("openPartition(1)");
-    CAF_CHECK(shows(cluster::name_of(leader) + " leads in term"));
-    page.holds("document.querySelectorAll('dialog').forEach(x => x.close())");
+    CAF_CHECK(eventually([&] { return page.holds("state.partitions.leader[1] === " + std::to_string(leader)); }));
     page.holds("document.querySelector('#members button').focus()");
     servers.kill(leader);
     auto killed = std::chrono::steady_clock::now();
