@@ -12,7 +12,7 @@ target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
                            KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>")
 kommander_compile_as(process_harness actor_test)
-add_dependencies(process_harness kommander-server)
+add_dependencies(process_harness kommander-server kommanderctl)
 
 kommander_suite(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
 kommander_suite(process_links SOURCES links_test.cpp harness/child.cpp harness/network.cpp harness/port.cpp
