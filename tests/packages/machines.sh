@@ -29,7 +29,7 @@ make_root() {
 install_packages() {
   make_root installed
   cp "$packages"/kommander*.deb "$work/installed/root/tmp"
-  cp "$checkout/tests/packages/systemctl" "$work/installed/root/usr/bin/systemctl"
+  install -m 755 "$checkout/tests/packages/systemctl" "$work/installed/root/usr/bin/systemctl"
   chroot "$work/installed/root" sh -c 'dpkg --force-unsafe-io --install /tmp/kommander*.deb'
 }
 
