@@ -15,51 +15,105 @@ endif()
 add_library(kommander_test_main OBJECT main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 
-# kommander_suite(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [REAL_TIME] [OPTIMIZED])
-# Builds test-<name> and registers it with CTest as <name>. CAF exits 0 when a suite's name matches nothing, hence the
-# expression that fails a run without tests. What a suite runs besides itself becomes a dependency of test-<name>, so
-# that `sh tests/run.sh <name>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other suites do
-# without, because ccache cannot share a file whose compilation names the checkout.
-# The code of a suite is compiled without optimization, unless it says OPTIMIZED. The library is always optimized.
-# LINK decides how run.sh treats a suite:
+# kommander_join(<variable> <program> <file>...): returns sources that include these test files, eight each. The compiler then
+# instantiates their common templates once, which halves its time. Each test file gets a namespace of its own, so all their
+# headers come first.
+function(kommander_join result program)
+  set(joined "")
+  while(ARGN)
+    list(SUBLIST ARGN 0 8 files)
+    list(REMOVE_ITEM ARGN ${files})
+    set(headers "")
+    set(bodies "")
+    foreach(file IN LISTS files)
+      file(STRINGS "${file}" includes REGEX "^#include")
+      list(JOIN includes "\n" includes)
+      string(APPEND headers "${includes}\n")
+      cmake_path(ABSOLUTE_PATH file)
+      cmake_path(RELATIVE_PATH file BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
+      string(MAKE_C_IDENTIFIER "${file}" scope)
+      string(APPEND bodies "#undef CAF_SUITE\nnamespace ${scope} {\n#include \"${file}\"\n}\n")
+    endforeach()
+    list(LENGTH joined number)
+    file(CONFIGURE OUTPUT "${program}_${number}.cpp" CONTENT "@headers@@bodies@" @ONLY)
+    list(APPEND joined "${CMAKE_CURRENT_BINARY_DIR}/${program}_${number}.cpp")
+  endwhile()
+  set(${result} ${joined} PARENT_SCOPE)
+endfunction()
+
+# kommander_tests(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [REAL_TIME] [OPTIMIZED])
+# Builds the program test-<name>, and registers each CAF_SUITE of its sources with CTest. CAF exits 0 when a suite's name
+# matches nothing, hence the expression that fails a run without tests. What a program runs besides itself becomes its
+# dependency, so that `sh tests/run.sh <suite>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other
+# programs do without, because ccache cannot share a file whose compilation names the checkout.
+# The tests are compiled without optimization, unless they say OPTIMIZED. The library is always optimized.
+# LINK decides how run.sh treats the suites:
 #   core       links the cores, not the actors: runs under sanitizers in every CI run
 #   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
 #              A folder of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
 #   shared     the rest
-function(kommander_suite name)
-  cmake_parse_arguments(PARSE_ARGV 1 suite "READS_CHECKOUT;REAL_TIME;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
-  if(NOT suite_LINK)
-    set(suite_LINK kommander)
+function(kommander_tests name)
+  cmake_parse_arguments(PARSE_ARGV 1 tests "READS_CHECKOUT;REAL_TIME;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
+  if(NOT tests_LINK)
+    set(tests_LINK kommander)
   endif()
-  if(NOT suite_TIMEOUT)
-    set(suite_TIMEOUT 300)
+  if(NOT tests_TIMEOUT)
+    set(tests_TIMEOUT 300)
   endif()
-  if("kommander" IN_LIST suite_LINK)
-    list(APPEND suite_LINK kommander_testing)
+  if("kommander" IN_LIST tests_LINK)
+    list(APPEND tests_LINK kommander_testing)
   endif()
-  add_executable(test-${name} ${suite_SOURCES})
-  target_link_libraries(test-${name} PRIVATE kommander_flags kommander_test_main spdlog::spdlog ${suite_LINK})
+
+  set(suites "")
+  set(joinable "")
+  set(test_files ${tests_SOURCES})
+  list(FILTER test_files INCLUDE REGEX "_test(_v1)?\\.cpp$")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${test_files})
+  foreach(file IN LISTS test_files)
+    file(STRINGS "${file}" suite REGEX "^#define CAF_SUITE ")
+    if(NOT suite MATCHES "^#define CAF_SUITE ([a-z0-9_]+)$")
+      message(FATAL_ERROR "${file} must name its suite in one line: #define CAF_SUITE name")
+    endif()
+    list(APPEND suites ${CMAKE_MATCH_1})
+    file(STRINGS "${file}" global_parts REGEX "^(#if|extern \"C\"|KOMMANDER_LOCAL_MESSAGE)")
+    if(NOT global_parts)
+      list(APPEND joinable "${file}")
+    endif()
+  endforeach()
+  list(LENGTH joinable count)
+  if(count GREATER 1 AND NOT KOMMANDER_SINGLE_FILES)
+    list(REMOVE_ITEM tests_SOURCES ${joinable})
+    kommander_join(joined ${name} ${joinable})
+    list(PREPEND tests_SOURCES ${joined})
+  endif()
+
+  add_executable(test-${name} ${tests_SOURCES})
+  target_link_libraries(test-${name} PRIVATE kommander_flags kommander_test_main spdlog::spdlog ${tests_LINK})
   target_include_directories(test-${name} PRIVATE "${PROJECT_SOURCE_DIR}")
-  if(suite_READS_CHECKOUT)
+  if(tests_READS_CHECKOUT)
     target_compile_definitions(test-${name} PRIVATE KOMMANDER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   endif()
-  if(suite_OPTIMIZED)
+  if(tests_OPTIMIZED)
     kommander_compile_as(test-${name} actor)
-  elseif("kommander" IN_LIST suite_LINK)
+  elseif("kommander" IN_LIST tests_LINK)
     kommander_compile_as(test-${name} actor_test)
   else()
     kommander_compile_as(test-${name} core_test)
   endif()
-  add_test(NAME ${name} COMMAND test-${name} -n -v 4 -r ${suite_TIMEOUT})
-  math(EXPR ctest_timeout "${suite_TIMEOUT} * 2")
-  set_tests_properties(${name} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
+
   set(kind shared)
-  if(suite_REAL_TIME OR (NOT kommander_virtual_time AND suite_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
+  if(tests_REAL_TIME OR (NOT kommander_virtual_time AND tests_LINK MATCHES "(^|;)(kommander|process_harness)(;|$)"))
     set(kind real_time)
-  elseif(NOT "kommander" IN_LIST suite_LINK AND suite_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
+  elseif(NOT "kommander" IN_LIST tests_LINK AND tests_LINK MATCHES "kommander_(core|sim|channel|linearizability)(;|$)")
     set(kind core)
   endif()
-  set_property(GLOBAL APPEND PROPERTY kommander_suites "${name} ${kind} ${suite_TIMEOUT}")
+  math(EXPR ctest_timeout "${tests_TIMEOUT} * 2")
+  list(REMOVE_DUPLICATES suites)
+  foreach(suite IN LISTS suites)
+    add_test(NAME ${suite} COMMAND test-${name} -n -v 4 -r ${tests_TIMEOUT} -s "^${suite}$")
+    set_tests_properties(${suite} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
+    set_property(GLOBAL APPEND PROPERTY kommander_suites "${suite} ${kind} ${tests_TIMEOUT} test-${name}")
+  endforeach()
 endfunction()
 
 file(GLOB suite_folders CONFIGURE_DEPENDS */CMakeLists.txt)
@@ -68,7 +122,7 @@ foreach(suite_file IN LISTS suite_folders)
   add_subdirectory("${suite_folder}")
 endforeach()
 
-# For run.sh: the suites that there are, and their kinds and their time-outs.
+# For run.sh: each suite with its kind, its timeout and its program.
 get_property(suites GLOBAL PROPERTY kommander_suites)
 list(JOIN suites "\n" suite_lines)
 file(WRITE "${PROJECT_BINARY_DIR}/suites.txt" "${suite_lines}\n")

@@ -66,17 +66,17 @@ run_suite() {
   fi
 }
 
-# run_side_by_side <niceness> <name>...: as many at a time as there are cores.
+# run_side_by_side <niceness> <lanes> <name>...: runs one suite at a time in each lane.
 run_side_by_side() {
   niceness=$1
-  shift
-  cores=$(nproc)
+  lanes=$2
+  shift 2
   queue=$(mktemp -d) || exit 1
-  while [ "$cores" -gt 0 ]; do
+  while [ "$lanes" -gt 0 ]; do
     for suite in "$@"; do
       mkdir "$queue/$suite" 2>/dev/null && run_suite "$suite"
     done &
-    cores=$((cores - 1))
+    lanes=$((lanes - 1))
   done
   wait
   rm -rf "$queue"
@@ -121,12 +121,8 @@ case "$kind $suites" in
   "release " | *" all") suites=$known ;;
 esac
 
-targets=
-for suite in $suites; do
-  targets="$targets test-$suite"
-done
-# shellcheck disable=SC2086  # a list of words
-build "$preset" $targets
+# shellcheck disable=SC2046,SC2086  # lists of words
+build "$preset" $(printf '%s\n' $suites | awk 'NR == FNR { wanted[$1]; next } $1 in wanted { print $4 }' - "$table" | sort -u)
 
 if [ "$kind" = sanitize ]; then
   export ASAN_OPTIONS="detect_stack_use_after_return=1:check_initialization_order=1:max_allocation_size_mb=4096"
@@ -142,9 +138,9 @@ of_kind() {
 }
 say "Running in build/$preset"
 # shellcheck disable=SC2046  # a list of words
-run_side_by_side 15 $(of_kind "core|shared") &
+run_side_by_side 15 "$(nproc)" $(of_kind "core|shared") &
 # shellcheck disable=SC2046
-run_side_by_side 0 $(of_kind real_time) &
+run_side_by_side 0 $(($(nproc) + 1)) $(of_kind real_time) &
 wait
 
 passed=0

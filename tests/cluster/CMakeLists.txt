@@ -14,37 +14,14 @@ foreach(fixture keyed_fixture vault_fixture)
   kommander_compile_as(${fixture} actor_test)
 endforeach()
 
-kommander_suite(cluster_replication SOURCES replication_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_proposals SOURCES proposals_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_reads SOURCES reads_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_balance SOURCES balance_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_bank SOURCES bank_test.cpp LINK kommander)
-kommander_suite(cluster_kit SOURCES kit_test.cpp LINK kommander)
-kommander_suite(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_discovery SOURCES discovery_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_forwarding SOURCES forwarding_test.cpp queries_test.cpp LINK kommander)
-kommander_suite(cluster_faults SOURCES faults_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_handover SOURCES handover_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_hanging_machine SOURCES hanging_machine_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_liveness SOURCES liveness_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_lifecycle SOURCES lifecycle_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_linearizability SOURCES linearizability_test.cpp query_histories_test.cpp
-                LINK cluster_fixture kommander_linearizability kommander)
-kommander_suite(cluster_machine SOURCES machine_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_members SOURCES members_test.cpp newcomers_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_maintenance SOURCES maintenance_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_moves SOURCES moves_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_placement SOURCES placement_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_phases SOURCES phases_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_partitions SOURCES partitions_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_elastic SOURCES elastic_test.cpp LINK keyed_fixture kommander)
-kommander_suite(cluster_overload SOURCES overload_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_quiescence SOURCES quiescence_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_setup SOURCES setup_test.cpp LINK kommander REAL_TIME)
-kommander_suite(cluster_call SOURCES call_test.cpp LINK kommander REAL_TIME)
-kommander_suite(cluster_status SOURCES status_test.cpp LINK cluster_fixture kommander)
-kommander_suite(cluster_threads SOURCES threads_test.cpp LINK cluster_fixture kommander REAL_TIME)
-kommander_suite(cluster_state SOURCES state_test.cpp LINK vault_fixture kommander)
-kommander_suite(cluster_system SOURCES system_test.cpp LINK vault_fixture kommander)
-kommander_suite(cluster_state_proposals SOURCES state_proposals_test.cpp LINK vault_fixture kommander)
-kommander_suite(cluster_node_caller SOURCES node_caller_test.cpp)
+kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_test.cpp balance_test.cpp bank_test.cpp
+                kit_test.cpp discovery_test.cpp forwarding_test.cpp queries_test.cpp faults_test.cpp handover_test.cpp
+                hanging_machine_test.cpp liveness_test.cpp lifecycle_test.cpp linearizability_test.cpp
+                query_histories_test.cpp machine_test.cpp members_test.cpp newcomers_test.cpp maintenance_test.cpp
+                moves_test.cpp placement_test.cpp phases_test.cpp partitions_test.cpp elastic_test.cpp overload_test.cpp
+                quiescence_test.cpp status_test.cpp state_test.cpp system_test.cpp state_proposals_test.cpp
+                LINK cluster_fixture kommander kommander_linearizability keyed_fixture vault_fixture)
+kommander_tests(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
+kommander_tests(cluster_real_time SOURCES setup_test.cpp call_test.cpp threads_test.cpp
+                LINK kommander cluster_fixture REAL_TIME)
+kommander_tests(cluster_node_caller SOURCES node_caller_test.cpp)

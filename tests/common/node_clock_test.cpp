@@ -1,5 +1,5 @@
 /// Clock of the log on a node, and the wall clocks of the voters.
-#define CAF_SUITE node_clock
+#define CAF_SUITE hlc
 
 #include "actors/common/node_clock.hpp"
 

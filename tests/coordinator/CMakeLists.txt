@@ -1,10 +1,5 @@
-kommander_suite(coordinator_core SOURCES coordinator_core_test.cpp LINK kommander_core)
-kommander_suite(coordinator_sim OPTIMIZED SOURCES sim_test.cpp model_cluster.cpp model_partition.cpp LINK kommander_core)
-kommander_suite(roster_manager SOURCES roster_manager_test.cpp eviction_test.cpp LINK kommander_core)
-kommander_suite(roster_sim OPTIMIZED SOURCES roster_sim_test.cpp model_roster.cpp LINK kommander_core)
-kommander_suite(balance_planner SOURCES balance_planner_test.cpp LINK kommander_core)
-kommander_suite(balance_core SOURCES balance_core_test.cpp LINK kommander_core)
-kommander_suite(founding_core SOURCES founding_core_test.cpp LINK kommander_core)
-kommander_suite(join_tracker SOURCES join_tracker_test.cpp LINK kommander_core)
-kommander_suite(own_membership SOURCES own_membership_test.cpp LINK kommander_core)
-kommander_suite(placement_core SOURCES placement_core_test.cpp LINK kommander_core)
+kommander_tests(coordinator SOURCES coordinator_core_test.cpp roster_manager_test.cpp eviction_test.cpp
+                balance_planner_test.cpp balance_core_test.cpp founding_core_test.cpp join_tracker_test.cpp
+                own_membership_test.cpp placement_core_test.cpp LINK kommander_core)
+kommander_tests(coordinator_sim SOURCES sim_test.cpp model_cluster.cpp model_partition.cpp roster_sim_test.cpp
+                model_roster.cpp LINK kommander_core OPTIMIZED)

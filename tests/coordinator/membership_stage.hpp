@@ -31,7 +31,7 @@ inline std::string describe(const member_change& change) {
 }
 
 /// "look 0", "0: 1 2 3 + 4" (voters and learners), "promote 4"
-inline std::string describe(const node_request& request) {
+inline std::string describe_request(const node_request& request) {
   if (const auto* proposal = std::get_if<control_proposal>(&request)) {
     auto command = decode_map_command(proposal->payload);
     const auto* change = command && !proposal->partition ? std::get_if<member_change>(&*command) : nullptr;
@@ -112,7 +112,7 @@ public:
           all.push_back(std::move(more));
         continue;
       }
-      result += (result.empty() ? "" : ", ") + describe(x.what);
+      result += (result.empty() ? "" : ", ") + describe_request(x.what);
       open.push_back(std::move(x));
       ++sent;
     }
@@ -121,7 +121,7 @@ public:
 
   /// Returns the oldest open request with a text that begins with `begin`.
   duty_request take(const std::string& begin) {
-    auto found = std::ranges::find_if(open, [&](const auto& x) { return describe(x.what).starts_with(begin); });
+    auto found = std::ranges::find_if(open, [&](const auto& x) { return describe_request(x.what).starts_with(begin); });
     CAF_REQUIRE(found != open.end());
     auto result = std::move(*found);
     open.erase(found);
@@ -163,7 +163,7 @@ public:
         auto x = std::move(open.front());
         open.erase(open.begin());
         if (std::holds_alternative<control_proposal>(x.what))
-          result += (result.empty() ? "" : ", ") + describe(x.what);
+          result += (result.empty() ? "" : ", ") + describe_request(x.what);
         grant(x);
       }
     }

@@ -16,7 +16,7 @@ namespace {
 std::string describe_request(const node_request& request) {
   const auto* proposal = std::get_if<control_proposal>(&request);
   if (proposal == nullptr)
-    return describe(request);
+    return describe_request(request);
   auto command = decode_map_command(proposal->payload);
   const auto& step = std::get<map_place>(*command);
   return to_string(step.partition) + " " + std::string{to_string(step.to)}

@@ -512,7 +512,7 @@ CAF_TEST(ten thousand partitions are asked in turn) {
       most = std::max(most, x.core.requests_under_way());
       CAF_REQUIRE(!x.open.empty());
       ++asked;
-      x.grant(describe(x.open.front().what));
+      x.grant(describe_request(x.open.front().what));
     }
   };
   x.lead();

@@ -1,5 +1,5 @@
 /// Command line of kommanderctl: wrong usage, the help, and the completion. No server runs.
-#define CAF_SUITE ctl_usage
+#define CAF_SUITE ctl
 
 #include "kommander/kommander.hpp"
 

@@ -1,7 +1,3 @@
 # How nodes find their first contacts.
-kommander_suite(discovery_packet SOURCES packet_test.cpp)
-kommander_suite(discovery_core SOURCES multicast_core_test.cpp)
-kommander_suite(discovery_contacts SOURCES contacts_test.cpp)
-kommander_suite(discovery_dns SOURCES dns_test.cpp)
-kommander_suite(discovery_multicast SOURCES multicast_test.cpp)
-kommander_suite(discovery_namespaces SOURCES namespaces_test.cpp)
+kommander_tests(discovery SOURCES packet_test.cpp multicast_core_test.cpp contacts_test.cpp dns_test.cpp
+                multicast_test.cpp namespaces_test.cpp)

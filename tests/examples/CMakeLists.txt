@@ -1,5 +1,5 @@
 # The server's command line, and the programs as a user starts them.
-kommander_suite(server_options SOURCES options_test.cpp "${PROJECT_SOURCE_DIR}/examples/server/declarations.cpp"
+kommander_tests(server_options SOURCES options_test.cpp "${PROJECT_SOURCE_DIR}/examples/server/declarations.cpp"
                 "${PROJECT_SOURCE_DIR}/examples/server/options.cpp"
                 LINK kommander CLI11::CLI11 READS_CHECKOUT)
 target_compile_definitions(test-server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
@@ -11,13 +11,13 @@ add_custom_command(
   COMMAND awk "/^```cpp/ { on = 1; next } /^```/ { on = 0; print \"\" } on" "${reference}" > "${reference_examples}"
   DEPENDS "${reference}"
   VERBATIM)
-kommander_suite(reference_examples SOURCES reference_test.cpp "${reference_examples}" LINK kommander)
+kommander_tests(reference_examples SOURCES reference_test.cpp "${reference_examples}" LINK kommander)
 target_include_directories(test-reference_examples PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 
 if(NOT TARGET kommander-server)
   message(STATUS "No suite server_program: it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-kommander_suite(server_program SOURCES program_test.cpp LINK kommander_flags REAL_TIME)
+kommander_tests(server_program SOURCES program_test.cpp LINK kommander_flags REAL_TIME)
 add_dependencies(test-server_program hello kv replicate kommander-server)
 target_compile_definitions(test-server_program PRIVATE PROGRAMS="$<TARGET_FILE_DIR:kommander-server>")

@@ -1,5 +1,5 @@
 /// Tokens, certificates, rights, and requests of foreign web pages.
-#define CAF_SUITE http_access
+#define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include "net/http/access.hpp"

@@ -1,5 +1,5 @@
 /// Three nodes: the view of the whole cluster from any node, and a lost majority.
-#define CAF_SUITE http_cluster
+#define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include "tests/http/support.hpp"

@@ -1,5 +1,5 @@
 /// Answers of the HTTP port of a real node.
-#define CAF_SUITE http_endpoints
+#define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include "tests/http/support.hpp"

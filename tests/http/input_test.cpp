@@ -1,5 +1,5 @@
 /// Wrong, hostile and random requests: each gets an answer with its reason, and the node continues.
-#define CAF_SUITE http_input
+#define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include "actors/node/status_encoding.hpp"

@@ -1,5 +1,5 @@
 /// The page in a real browser, and the reference of the metrics.
-#define CAF_SUITE http_page
+#define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
 #include <array>

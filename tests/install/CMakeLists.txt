@@ -2,7 +2,7 @@
 kommander_library(kommander_shared SHARED)
 kommander_install(kommander_shared shared)
 
-kommander_suite(install SOURCES install_test.cpp LINK kommander_flags TIMEOUT 600 READS_CHECKOUT)
+kommander_tests(install SOURCES install_test.cpp LINK kommander_flags TIMEOUT 600 READS_CHECKOUT)
 add_dependencies(test-install kommander kommander_shared)
 target_compile_definitions(test-install PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
                            BUILT_TREE="${PROJECT_BINARY_DIR}" SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch")

@@ -2,9 +2,8 @@ if(NOT TARGET kommander-server)
   message(STATUS "No suite kv: it tests an example, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-kommander_suite(kv SOURCES machine_test.cpp registers_test.cpp server_test.cpp store_test.cpp
+kommander_tests(kv SOURCES machine_test.cpp registers_test.cpp server_test.cpp store_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/process/harness/child.cpp"
                 LINK kommander_kv kommander_linearizability kommander REAL_TIME)
-set_source_files_properties(server_test.cpp PROPERTIES
-                            COMPILE_DEFINITIONS KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>")
+target_compile_definitions(test-kv PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>")
 add_dependencies(test-kv kommander-server)

@@ -1,22 +1,8 @@
-kommander_suite(net_codec SOURCES codec_test.cpp)
-kommander_suite(net_link SOURCES link_test.cpp)
-kommander_suite(net_middleman SOURCES middleman_test.cpp)
-kommander_suite(net_hostile SOURCES hostile_test.cpp)
-kommander_suite(net_strangers SOURCES strangers_test.cpp)
-kommander_suite(net_cards SOURCES cards_test.cpp LINK kommander spdlog::spdlog)
-kommander_suite(net_gateway SOURCES gateway_test.cpp LINK kommander spdlog::spdlog)
-kommander_suite(net_host_names SOURCES host_names_test.cpp LINK kommander spdlog::spdlog)
-kommander_suite(net_stalled_peer SOURCES stalled_peer_test.cpp)
-kommander_suite(net_in_process SOURCES in_process_test.cpp)
-kommander_suite(net_client SOURCES client_test.cpp)
-kommander_suite(net_records SOURCES channel/records_test.cpp)
-kommander_suite(net_secret_channel SOURCES channel/secret_channel_test.cpp)
-kommander_suite(net_secrets SOURCES channel/secrets_test.cpp)
-kommander_suite(net_layered_channel SOURCES channel/layered_channel_test.cpp)
-kommander_suite(net_handshake_gate SOURCES handshake_gate_test.cpp)
-kommander_suite(net_secret SOURCES secret/nodes_test.cpp)
-kommander_suite(net_tls SOURCES tls_test.cpp tls_wire_test.cpp tls_reload_test.cpp certificates_test.cpp certificates.cpp
+kommander_tests(net SOURCES codec_test.cpp link_test.cpp middleman_test.cpp hostile_test.cpp strangers_test.cpp
+                cards_test.cpp gateway_test.cpp host_names_test.cpp stalled_peer_test.cpp in_process_test.cpp
+                client_test.cpp channel/records_test.cpp channel/secret_channel_test.cpp channel/secrets_test.cpp
+                channel/layered_channel_test.cpp handshake_gate_test.cpp secret/nodes_test.cpp tls_sockets_test.cpp
+                certificates.cpp secret/within_tls_test.cpp LINK kommander spdlog::spdlog OpenSSL::SSL)
+kommander_tests(net_tls SOURCES tls_test.cpp tls_wire_test.cpp tls_reload_test.cpp certificates_test.cpp certificates.cpp
                 LINK kommander_security_core READS_CHECKOUT)
-kommander_suite(net_tls_sockets SOURCES tls_sockets_test.cpp certificates.cpp LINK kommander OpenSSL::SSL)
-kommander_suite(net_secret_within_tls SOURCES secret/within_tls_test.cpp certificates.cpp LINK kommander OpenSSL::SSL)
 add_subdirectory(cluster)

@@ -1,6 +1,6 @@
 # What a node hosts, and its start. On real servers: tests/process/.
-kommander_suite(leadership SOURCES leadership_test.cpp)
-kommander_suite(hosting SOURCES hosting_test.cpp hosted_record_test.cpp LINK kommander_core)
-kommander_suite(node_identity SOURCES node_identity_test.cpp node_log_test.cpp copies_test.cpp majority_watch_test.cpp)
-kommander_suite(recovery SOURCES recover_test.cpp copy_test.cpp READS_CHECKOUT)
-kommander_suite(identity_sim OPTIMIZED SOURCES identity/identity_sim_test.cpp identity/world.cpp)
+kommander_tests(node SOURCES leadership_test.cpp node_identity_test.cpp node_log_test.cpp copies_test.cpp
+                majority_watch_test.cpp)
+kommander_tests(hosting SOURCES hosting_test.cpp hosted_record_test.cpp LINK kommander_core)
+kommander_tests(recovery SOURCES recover_test.cpp copy_test.cpp READS_CHECKOUT)
+kommander_tests(identity_sim OPTIMIZED SOURCES identity/identity_sim_test.cpp identity/world.cpp)

@@ -1,5 +1,5 @@
 # With the alias, no precompiled header includes the library before the application's types.
-kommander_suite(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME)
+kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME)
 if(kommander_caf STREQUAL "v1")
-  kommander_suite(caf_registry SOURCES registry_test_v1.cpp)
+  kommander_tests(caf_registry SOURCES registry_test_v1.cpp)
 endif()

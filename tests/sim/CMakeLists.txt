@@ -12,7 +12,7 @@ kommander_compile_together(kommander_sim MOST 20)
 add_executable(kommander-sim main.cpp)
 target_link_libraries(kommander-sim PRIVATE kommander_flags kommander_sim)
 
-kommander_suite(sim SOURCES sim_test.cpp disk_test.cpp checker/checker_test.cpp LINK kommander_sim TIMEOUT 600 READS_CHECKOUT)
+kommander_tests(sim SOURCES sim_test.cpp disk_test.cpp checker/checker_test.cpp LINK kommander_sim TIMEOUT 600 READS_CHECKOUT)
 
 set(core "${PROJECT_SOURCE_DIR}/actors/raft")
 set(seeded "${CMAKE_CURRENT_BINARY_DIR}/seeded")
@@ -63,4 +63,4 @@ kommander_compile_together(kommander_sim_seeded MOST 20)
 target_include_directories(kommander_sim_seeded PRIVATE "${seeded}" "${seeded}/map")
 target_link_libraries(kommander_sim_seeded PRIVATE kommander_flags PUBLIC kommander_sim)
 
-kommander_suite(sim_bugs SOURCES bugs/bugs_test.cpp LINK kommander_sim_seeded TIMEOUT 900 READS_CHECKOUT)
+kommander_tests(sim_bugs SOURCES bugs/bugs_test.cpp LINK kommander_sim_seeded TIMEOUT 900 READS_CHECKOUT)

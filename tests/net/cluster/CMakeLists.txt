@@ -3,6 +3,4 @@ target_link_libraries(net_cluster PRIVATE kommander_flags PUBLIC kommander OpenS
 target_include_directories(net_cluster PUBLIC "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(net_cluster actor_test)
 
-kommander_suite(net_crowd SOURCES crowd_test.cpp LINK net_cluster kommander)
-kommander_suite(net_replay SOURCES replay_test.cpp LINK net_cluster kommander)
-kommander_suite(net_identities SOURCES identities_test.cpp LINK net_cluster kommander)
+kommander_tests(net_cluster SOURCES crowd_test.cpp replay_test.cpp identities_test.cpp LINK net_cluster kommander)

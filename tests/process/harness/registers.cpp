@@ -15,7 +15,7 @@ namespace {
 
 constexpr partition_id home{1};
 constexpr std::uint64_t keys = 3;
-constexpr auto connect_timeout = 500ms;
+constexpr auto reconnect_timeout = 500ms;
 constexpr auto answer_timeout = 2s;
 
 lin::moment now() {
@@ -63,7 +63,7 @@ private:
   /// Returns an empty handle if the node is not reachable now.
   raft_actor handle(std::size_t node) {
     if (!handles_[node])
-      if (auto found = connect(all_.system_, all_.servers_.client_address(node), connect_timeout); found.ok())
+      if (auto found = connect(all_.system_, all_.servers_.client_address(node), reconnect_timeout); found.ok())
         handles_[node] = *found;
     return handles_[node];
   }
