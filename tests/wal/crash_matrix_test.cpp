@@ -123,6 +123,26 @@ CAF_TEST(the log recovers from a crash while it is opened) {
   }
 }
 
+CAF_TEST(the log recovers from a crash while it deletes two old log files) {
+  quiet logs;
+  temporary_directory directory{true};
+  std::mt19937_64 random{41};
+  restore(directory / "log", {});
+  constexpr std::size_t calls = 4;
+  auto pictures = watch(directory / "log", 0, calls + 1);
+  auto after = [&](std::size_t count) { return *std::ranges::find(pictures, count, &directory_picture::acknowledged); };
+  auto files = image_of(after(calls), unsynced::kept, random);
+  auto first = newest_log_file(files);
+  auto all = *after(calls).files.at(first).content;
+  auto cut = after(calls / 2).files.at(first).content->size();
+  CAF_REQUIRE(cut > 0 && cut < all.size() && all.size() < 32768); // one block, which may be divided between records
+  files[first] = all.substr(0, cut);
+  files["000020.log"] = all.substr(cut) + "an incomplete last write";
+  restore(directory / "log", files);
+  for (const auto& x : watch(directory / "log", calls, calls))
+    check_recovery(directory / "copy", image_of(x, unsynced::kept, random), calls, false);
+}
+
 CAF_TEST(a disk that fails or is full at each call) {
   quiet logs;
   temporary_directory directory{true};

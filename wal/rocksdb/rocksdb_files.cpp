@@ -81,6 +81,21 @@ private:
   std::size_t filled_ = 0; ///< End of the zeros.
 };
 
+/// Names are numbers with at least six digits, so longer names are newer.
+bool is_older(const std::filesystem::path& x, const std::filesystem::path& y) {
+  return std::pair{x.filename().native().size(), x.filename()} < std::pair{y.filename().native().size(), y.filename()};
+}
+
+/// Returns RocksDB's log files, the oldest first.
+std::vector<std::filesystem::path> log_files_in(const std::filesystem::path& directory, std::error_code& error) {
+  std::vector<std::filesystem::path> files;
+  for (std::filesystem::directory_iterator next{directory, error}, end; !error && next != end; next.increment(error))
+    if (next->path().extension() == ".log")
+      files.push_back(next->path());
+  std::ranges::sort(files, is_older);
+  return files;
+}
+
 class preallocating_files final : public rocksdb::FileSystemWrapper {
 public:
   using FileSystemWrapper::FileSystemWrapper;
@@ -103,6 +118,23 @@ public:
     if (opened.ok() && path.ends_with(".log"))
       *file = std::make_unique<zeroed_ahead_file>(std::move(*file), path);
     return opened;
+  }
+
+  /// RocksDB deletes the newest of its unneeded log files first. After a crash, the rest would look like lost writes.
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* context) override {
+    if (!path.ends_with(".log"))
+      return target()->DeleteFile(path, options, context);
+    std::error_code error;
+    auto files = log_files_in(std::filesystem::path{path}.parent_path(), error);
+    if (files.empty() || !is_older(path, files.back())) // the newest file proves nothing about the older ones
+      return target()->DeleteFile(path, options, context);
+    for (const auto& file : files)
+      if (!is_older(path, file))
+        if (auto deleted = target()->DeleteFile(file, options, context);
+            !deleted.ok() && std::filesystem::exists(file, error))
+          return deleted;
+    return error ? rocksdb::IOStatus::IOError(path, error.message()) : rocksdb::IOStatus::OK();
   }
 };
 
@@ -288,18 +320,11 @@ private:
 } // namespace
 
 result<done> check_log_files(const std::string& directory) {
-  std::vector<std::filesystem::path> files;
   std::error_code error;
-  for (const auto& file : std::filesystem::directory_iterator{directory, error})
-    if (file.path().extension() == ".log")
-      files.push_back(file.path());
+  auto files = log_files_in(directory, error);
   if (error)
     return failure{status::storage_failed,
                    "the data directory '" + directory + "' cannot be listed: " + error.message()};
-  // Names are numbers with at least six digits, so longer names are newer.
-  std::sort(files.begin(), files.end(), [](const auto& x, const auto& y) {
-    return std::pair{x.native().size(), x.native()} < std::pair{y.native().size(), y.native()};
-  });
   log_file_scan scan;
   for (const auto& file : files)
     if (auto gap = scan.scan(file))

@@ -12,7 +12,7 @@ namespace kommander {
 
 /// Returns `target` with another layout of RocksDB's log files. They are allocated with their full size, and filled
 /// with zeros ahead of the data. A sync then writes no metadata of the file, which saves up to half of its time. The
-/// unused rest is removed when the file is closed.
+/// unused rest is removed when the file is closed. Files are deleted in the order of their age.
 std::shared_ptr<rocksdb::FileSystem> preallocate_log_files(std::shared_ptr<rocksdb::FileSystem> target);
 
 /// Checks RocksDB's log files in `directory` before RocksDB replays them. Returns an error with file and offset if an
