@@ -23,7 +23,7 @@ constexpr std::size_t spare_files_max = 4;
 constexpr std::uint64_t zeros_ahead = std::uint64_t{512} << 10;
 
 /// Larger batches get no zeros: a second write of each byte would cost more than the metadata.
-constexpr std::uint64_t small_batch_bytes = std::uint64_t{24} << 10;
+constexpr std::uint64_t small_batch_bytes = std::uint64_t{64} << 10;
 
 /// Size of the files, in segments, beyond twice the valid records before records of the oldest segment move.
 constexpr std::uint64_t unclean_segments_max = 4;
