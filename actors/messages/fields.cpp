@@ -77,8 +77,8 @@ KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.
 KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds,
                        x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions, x.checkpoint,
                        x.ready, x.restored, x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure)
-KOMMANDER_INSPECT(node_status, x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
-                  x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
-                  x.disconnected)
+KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
+                       x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
+                       x.wal_queue_bytes, x.clock, x.maintenance, x.disconnected)
 
 } // namespace kommander

@@ -48,6 +48,7 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.members);
   codec.list(node.partitions);
   codec.list(node.disconnected);
+  codec.list(node.refusals);
 }
 
 bytes encode(const node_status& what) {

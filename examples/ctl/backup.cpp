@@ -1,5 +1,6 @@
 // Backups of a running cluster, their check, and the first log of a new cluster. examples/server/README.md has the steps.
 #include "commands.hpp"
+#include "folder_owner.hpp"
 #include "output.hpp"
 #include "web.hpp"
 
@@ -196,6 +197,8 @@ void back_up(const options& line) {
 void restore(const options& line) {
   const auto& path = line.wal_path;
   auto unfinished = path + ".restoring";
+  folder_owner owner{path};
+  auto is_new = !fs::exists(path);
   prepare_folder("--wal-path", path);
   prepare_folder("--wal-path", unfinished);
   auto log = wal_by_name(line.wal_adapter, unfinished);
@@ -204,6 +207,8 @@ void restore(const options& line) {
   auto report = restore_offline(log, {line.folder, first});
   if (!report) {
     fs::remove_all(unfinished);
+    if (is_new)
+      fs::remove(path);
     throw ending{exit_status::refused, report.error().message};
   }
   fs::remove(path);
@@ -320,7 +325,8 @@ void compare_cluster(const options& line) {
   if (line.json)
     out.write_json({{"replicas_differ", differs}, {"partitions", value::array(lines)}});
   if (differs)
-    throw ending{exit_status::refused, "a state machine is not deterministic, or its data are damaged"};
+    throw ending{exit_status::refused, "a state machine is not deterministic, or its data are damaged. Correct it, "
+                                       "then start each node that differs from the majority with empty folders"};
   if (!is_complete)
     throw ending{exit_status::outcome_unknown,
                  "not all partitions were compared. A comparison needs a leader, and a state machine that exports its "

@@ -180,6 +180,7 @@ void show_status(const options& line) {
   screen out;
   if (line.json)
     return out.write_json({{"cluster", seen.cluster_id},
+                           {"format", std::uint64_t{seen.map.format}},
                            {"members", members_table(seen).json()},
                            {"partitions", partitions_table(seen, partitions).json()},
                            {"operations", operations.json()},
@@ -191,6 +192,7 @@ void show_status(const options& line) {
   }
   out.heading("Members");
   out.write(members_table(seen));
+  out.write("All members read format " + std::to_string(seen.map.format) + " of messages and logs.");
   std::erase_if(partitions, [](const partition_view* x) { return condition_of(*x).colour() == tone::good; });
   auto hidden = partitions.size() - std::min(partitions.size(), troubled_max);
   partitions.resize(partitions.size() - hidden);

@@ -86,6 +86,10 @@ void declare_connection(CLI::App& app, raw_options& raw, options& out) {
     ->envname("KOMMANDER_AUTHORITIES")
     ->group(group)
     ->option_text("FILE");
+  app.add_option("--http-token-file", out.http_token_file, "File with the token of the HTTP ports")
+    ->envname("KOMMANDER_HTTP_TOKEN_FILE")
+    ->group(group)
+    ->option_text("FILE");
   app.add_option("--pinned-certificate", security.pinned_certificates, "SHA-256 of a node's certificate, repeatable")
     ->allow_extra_args(false)
     ->group(group)
@@ -264,12 +268,6 @@ private:
       ->option_text("POLICY");
   }
 
-  void add_token(CLI::App& command) {
-    command.add_option("--http-token-file", out_.http_token_file, "File with the token of the HTTP ports")
-      ->envname("KOMMANDER_HTTP_TOKEN_FILE")
-      ->option_text("FILE");
-  }
-
   void declare_streams() {
     auto& events = add(seeing, "events", "Show the events of a node as they occur", show_events);
     events.add_option("NODE", out_.node, "Name or number of a member");
@@ -277,19 +275,15 @@ private:
     add_partition(entries);
     entries.add_option("--from", out_.first_index, "First entry (default: 1)")->option_text("INDEX");
     entries.add_flag("-f,--follow", out_.follows, "Wait for new entries");
-    for (auto* command : {&events, &entries}) {
+    for (auto* command : {&events, &entries})
       command->add_option("--count", out_.lines, "End after this number of lines")->option_text("NUMBER");
-      add_token(*command);
-    }
   }
 
   void declare_backup() {
     auto& backup = add(saving, "backup", "Write the state of all partitions to a new folder", back_up);
     backup.add_option("DIR", out_.folder, "Folder for the backup")->required();
-    add_token(backup);
     auto& checking = add(saving, "check", "Check a backup, or compare the replicas of the cluster", check_state);
     checking.add_option("DIR", out_.folder, "Folder of a backup (default: compare the replicas)");
-    add_token(checking);
     auto& creation = add(saving, "restore", "Write the first log of a new cluster from a backup", restore);
     creation.add_option("DIR", out_.folder, "Folder of the backup")->required();
     creation.add_option("NODE", raw_.members, "First node of the new cluster with its Raft port: name@host:port")

@@ -158,7 +158,7 @@ std::string screen::coloured(std::string text, tone colour) const {
 }
 
 void screen::write(const table& content) {
-  auto widths = widths_of(content, width_);
+  auto widths = widths_of(content, is_terminal_ ? width_ : std::size_t{1} << 20); // a pipe gets whole texts
   auto write_row = [&](auto cell) {
     std::string line;
     std::size_t blanks = 0;

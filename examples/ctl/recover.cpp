@@ -1,6 +1,7 @@
 // Work on the log of a stopped node: its copy, and the recovery of a cluster that has lost a majority of its voters for
 // good. wal/README.md has the steps.
 #include "commands.hpp"
+#include "folder_owner.hpp"
 #include "output.hpp"
 
 #include <algorithm>
@@ -71,18 +72,19 @@ void print(const options& line, const recovery_report& report) {
 }
 
 /// Prints to standard error, so that `--json` stays valid.
-void print_next_steps(const options& line, const recovery_report& report) {
+void print_next_steps(const recovery_request& request, const recovery_report& report) {
   std::cerr << "\nRecovered, with the new id " << report.cluster << ". Now start this server as before.\n"
             << "Start all other servers as before, but with an EMPTY log. They join by themselves.\n"
                "Do not run this command on any of them.\n";
-  for (const auto& member : line.members)
-    if (member.node.id != report.node)
-      std::cerr << "  delete the log of " << member.name << " at " << to_string(member.node.address) << '\n';
+  for (const auto& member : request.members)
+    if (member.id != report.node)
+      std::cerr << "  delete the log of " << member.name << " at " << to_string(member.address) << '\n';
 }
 
 } // namespace
 
 void inspect(const options& line) {
+  folder_owner owner{line.wal_path};
   auto report = inspect_offline(log_of(line));
   if (!report)
     throw ending{exit_status::refused, report.error().message};
@@ -90,6 +92,8 @@ void inspect(const options& line) {
 }
 
 void copy_log(const options& line) {
+  folder_owner owner{line.wal_path};
+  folder_owner copy_owner{line.target_path};
   auto report = copy_offline(log_of(line), wal_by_name(line.target_adapter, line.target_path));
   if (!report)
     throw ending{exit_status::refused, report.error().message};
@@ -115,16 +119,23 @@ void recover(const options& line) {
             << (line.force ? "--force is set: some checks are skipped.\n" : "");
   confirm(line, "Recover the cluster with this log?");
   recovery_request request;
-  request.survivor = line.survivor;
+  folder_owner owner{line.wal_path};
+  auto content = inspect_offline(log_of(line));
+  auto known = content ? content->members : std::vector<node_info>{};
+  auto id_of = [&known](const std::string& name, node_id derived) { // a node may have a number besides its name
+    auto found = std::ranges::find(known, name, &node_info::name);
+    return found != known.end() ? found->id : derived;
+  };
+  request.survivor = id_of(line.node, line.survivor);
   for (const auto& [name, node] : line.members)
-    request.members.push_back({node.id, node.address, name});
+    request.members.push_back({id_of(name, node.id), node.address, name});
   request.reason = line.reason;
   request.force = line.force;
   auto report = recover_offline(log_of(line), request);
   if (!report)
     throw ending{exit_status_of(report.error().code), report.error().message};
   print(line, *report);
-  print_next_steps(line, *report);
+  print_next_steps(request, *report);
 }
 
 } // namespace ctl

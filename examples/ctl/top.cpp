@@ -63,6 +63,11 @@ partition_row row_of(const partition_view& x) {
 
 class pages {
 public:
+  /// Lets the first page show rates.
+  void take_counters(const survey& seen) {
+    nodes_table(seen);
+  }
+
   void show(const survey& seen, screen& out, bool json) {
     auto nodes = nodes_table(seen);
     auto rows = rows_of(seen);
@@ -93,7 +98,7 @@ private:
     return rows;
   }
 
-  /// The rates of the disk need two pages.
+  /// The rates of the disk need two surveys.
   table nodes_table(const survey& seen) {
     table result{{{"MEMBER", "name"},
                   {"STATE", "state"},
@@ -150,6 +155,8 @@ void show_top(const options& line) {
   screen out;
   pages content;
   auto count = line.pages != 0 || isatty(STDOUT_FILENO) == 1 ? line.pages : 1;
+  content.take_counters(look_at(cluster));
+  std::this_thread::sleep_for(std::chrono::duration<double>{std::min(line.interval, 1.0)});
   for (std::uint64_t page = 1;; ++page) {
     content.show(look_at(cluster), out, line.json);
     if (page == count)

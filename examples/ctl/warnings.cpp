@@ -142,7 +142,7 @@ void add_few_voters(const survey& seen, std::vector<warning>& out) {
   out.push_back({false,
                  "The cluster has only " + counted(voters, "voter")
                    + (voters <= 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
-                 "The cluster removes members that stay dead. Start them again, or add a node.",
+                 "Add a node. If the cluster has removed a dead member, start that one again.",
                  {}});
 }
 
@@ -289,6 +289,13 @@ void add_lag(const survey& seen, std::vector<warning>& out) {
 
 std::vector<warning> warnings_of(const survey& seen) {
   std::vector<warning> result;
+  for (const auto& node : seen.nodes)
+    for (const auto& refusal : node.status.refusals)
+      result.push_back(
+        {true,
+         refusal,
+         "Correct this cause first. For TLS, check the certificates of both nodes, their dates and their authorities.",
+         {}});
   auto named = add_lost_majorities(seen, result);
   add_failures(seen, result);
   add_missing_leaders(seen, result);

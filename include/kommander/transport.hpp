@@ -41,6 +41,8 @@ struct link_status {
   std::uint64_t connects = 0;       ///< Number of successful connections.
   std::uint64_t sent_bytes = 0;     ///< Bytes of all sent messages.
   std::uint64_t received_bytes = 0; ///< Bytes of all received messages.
+  /// Why the last connection failed although a process answered, for example a certificate. Empty: no such failure.
+  std::string refusal = {};
 };
 
 /// Connection to one remote node. It collects the messages of all partitions, limits queued and unacknowledged bytes,

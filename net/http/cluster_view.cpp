@@ -221,7 +221,7 @@ void warn_of_few_voters(const cluster_facts& facts, json& out) {
     out.push_back(
       warning("The number of voters is only " + std::to_string(voters)
                 + (voters <= 2 ? ", so the next failure stops all writes." : ", below the replication factor."),
-              "The cluster removes members that stay dead. Start them again, or add a node."));
+              "Add a node. If the cluster has removed a dead member, start that one again."));
 }
 
 /// A pair of nodes may lose its connection although both answer here.
@@ -285,8 +285,14 @@ void warn_of_replica(const std::string& name, const partition_status& replica, j
 json warnings_of(const cluster_facts& facts, const partition_table& partitions, const json& members) {
   constexpr std::size_t warnings_max = 50;
   auto result = json::array();
+  for (const auto& [node, status] : facts.statuses)
+    for (const auto& refusal : status.refusals)
+      if (result.size() < warnings_max)
+        result.push_back(warning(refusal, "Correct this cause first. For TLS, check the certificates of both nodes, "
+                                          "their dates and their authorities."));
+  auto refusals = result.size();
   warn_of_leaders(facts, partitions, result);
-  warn_of_members(facts, members, !result.empty(), result);
+  warn_of_members(facts, members, result.size() > refusals, result);
   warn_of_links(facts, result);
   warn_of_few_voters(facts, result);
   member_names names{facts.members.roster};
@@ -364,7 +370,9 @@ cluster_facts cluster_watch::ask_members() const {
   cluster_facts facts;
   facts.members = node_.ask(get_membership{}, 5s);
   if (!facts.members.roster.version)
-    throw problem{503, status::restore_in_progress, "this node does not know the members of its cluster yet"};
+    throw problem{503, status::restore_in_progress,
+                  "this node does not know the members of its cluster yet: it waits for a majority of them. Open the "
+                  "page of another node"};
   sort_by_name(facts.members.roster);
   facts.map = node_.ask(get_partition_map{}, 5s);
   auto disconnected = node_.ask(get_status{{system_partition}}, 5s).disconnected; // they would delay the result

@@ -186,6 +186,7 @@ json to_json(const node_status& from, const member_names& names) {
           {"cluster_id", from.cluster_id},
           {"maintenance", from.maintenance},
           {"disconnected", std::move(disconnected)},
+          {"refusals", from.refusals},
           {"syncs", from.syncs},
           {"group_writes", from.group_writes},
           {"writes", from.writes},

@@ -16,16 +16,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-outbox_limits outbox_limits_of(const transport_context& context) {
-  return {context.frame_bytes_max, context.message_bytes_max, context.link_queue_bytes,
-          outbox_limits{}.control_bytes_max};
-}
-
-session_limits session_limits_of(const transport_context& context) {
-  return {context.frame_bytes_max, context.message_bytes_max, context.link_window_bytes,
-          session_limits{}.control_bytes};
-}
-
 std::string describe(const link_settings& settings) {
   const auto& [id, where, name] = settings.peer;
   return (settings.context.name_of ? settings.context.name_of(id) : "node " + to_string(id)) + " at "
@@ -131,16 +121,21 @@ private:
   std::set<std::string> told_refusals_;       ///< Reasons in the log since the last change of `next_refusal_log_`.
   std::size_t dials_ = 0;                     ///< Number of attempts. Selects one of the host name's addresses.
   std::vector<std::uint64_t> shown_renewals_; ///< Part of the own card that the peer has.
-  link_status counters_;                      ///< Only its counters are used.
+  link_status counters_;                      ///< Only its counters and its refusal are used.
 };
 
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
   : prompt_actor{config},
     settings_{std::move(settings)},
     gateway_{static_cast<gateway&>(*settings_.gateway->get())},
-    outbox_{outbox_limits_of(settings_.context)},
-    session_{settings_.context.cluster_id, settings_.context.self.id, settings_.peer.id,
-             session_limits_of(settings_.context)},
+    outbox_{{.frame_bytes_max = settings_.context.frame_bytes_max,
+             .message_bytes_max = settings_.context.message_bytes_max,
+             .queue_bytes_max = settings_.context.link_queue_bytes}},
+    session_{
+      settings_.context.cluster_id,
+      settings_.context.self.id,
+      settings_.peer.id,
+      {settings_.context.frame_bytes_max, settings_.context.message_bytes_max, settings_.context.link_window_bytes}},
     pause_{settings_.context.reconnect_backoff_min} {
   // After a restart, the process must not repeat an epoch.
   std::random_device device;
@@ -220,8 +215,10 @@ void peer_link_impl::connect_to(const resolution& peer) {
           on_connected(remote, interface);
       },
       [this, asked = connection_](const caf::error& why) {
-        if (asked == connection_ && phase_ == phase::dialing)
-          go_down("cannot connect: " + reason_of(system(), why));
+        if (asked != connection_ || phase_ != phase::dialing)
+          return;
+        go_down("cannot connect: " + reason_of(system(), why));
+        counters_.refusal = asked->objection();
       });
 }
 
@@ -256,6 +253,8 @@ void peer_link_impl::go_down(const std::string& why, bool is_logged) {
                         : lasts             ? t + problem_log_interval
                                             : down_since_ + problem_time_min;
   }
+  if (!is_logged || phase_ == phase::up)
+    counters_.refusal.clear();
   hang_up();
   outbox_.clear();
   phase_ = phase::down;
@@ -265,6 +264,7 @@ void peer_link_impl::go_down(const std::string& why, bool is_logged) {
 
 /// Refusals need the operator. They repeat with each connection, up to several times per second.
 void peer_link_impl::report_refusal(const std::string& why) {
+  counters_.refusal = why;
   if (now() >= next_refusal_log_) {
     told_refusals_.clear();
     next_refusal_log_ = now() + problem_log_interval;

@@ -10,6 +10,9 @@
 
 #include <filesystem>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 using namespace process_test;
 
 namespace {
@@ -75,7 +78,12 @@ CAF_TEST(the last of three servers continues alone and the others return with em
     CAF_CHECK(inspected.end == ending{});
     CAF_CHECK(inspected.says("LAST ENTRY"));
     CAF_CHECK(inspected.says("n1 n2 n3"));
+    constexpr uid_t service = 4711;
+    auto is_root = ::chown(std::string{servers.wal_path(survivor)}.c_str(), service, service) == 0;
     auto done = recover(servers, {"--reason=two of three are lost"});
+    struct stat file {};
+    for (const auto& each : std::filesystem::directory_iterator{servers.wal_path(survivor)})
+      CAF_CHECK(::stat(each.path().c_str(), &file) == 0 && file.st_uid == (is_root ? service : ::geteuid()));
     CAF_CHECK(done.end == ending{});
     CAF_CHECK(done.says("LOST PERMANENTLY"));
     CAF_CHECK(done.says("reason: two of three are lost"));

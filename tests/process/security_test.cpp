@@ -111,3 +111,28 @@ CAF_TEST(certificates are renewed while the servers run) {
     CAF_CHECK_EQUAL(user.verdict(), "");
   });
 }
+
+CAF_TEST(the status names a member with a certificate of another authority) {
+  certificate_office office;
+  certificate_office other;
+  auto options = with_certificates(office);
+  auto is_wrong = false;
+  options.security = [&, right = options.security, wrong = with_certificates(other).security](std::size_t node) {
+    return is_wrong ? wrong(node) : right(node);
+  };
+  with_cluster(options, [&](cluster& servers, client& user) {
+    auto restart = [&] {
+      CAF_CHECK(servers.terminate(2) == ending{});
+      is_wrong = !is_wrong;
+      servers.start(2);
+    };
+    restart();
+    CAF_CHECK(eventually([&] {
+      auto refusals = user.status(0).refusals;
+      return refusals.size() == 1 && refusals[0].starts_with("n3 runs, but has no connection to n1: TLS");
+    }));
+    restart();
+    user.await_ready(2);
+    CAF_CHECK(eventually([&] { return user.status(0).refusals.empty(); }));
+  });
+}

@@ -81,6 +81,11 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
                               std::function<void(node_status&&)> next) {
   ask_links([=, this, wanted = partitions_in(partitions, leading)](const std::vector<link_status>& links) {
     std::vector<node_id> disconnected;
+    std::vector<std::string> refusals;
+    for (const auto& link : links)
+      if (!link.connected && !link.refusal.empty() && parts_.links->is_member(parts_.links->with_disk(link.peer)))
+        refusals.push_back(parts_.links->short_name(link.peer) + " runs, but has no connection to "
+                           + parts_.links->short_name(parts_.self.id) + ": " + link.refusal);
     for (const auto& member : roster_.members) {
       auto name = without_disk(member.id);
       auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
@@ -89,6 +94,7 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
     }
     collect_status(wanted, [=](node_status&& found) {
       found.disconnected = disconnected;
+      found.refusals = refusals;
       next(std::move(found));
     });
   });
