@@ -13,7 +13,7 @@ using namespace kommander::test;
 namespace {
 
 /// "1: 2 3 + 4" as in membership_stage.hpp, "1 adding 2 4", "1 switching"
-std::string describe_request(const node_request& request) {
+std::string describe_step(const node_request& request) {
   const auto* proposal = std::get_if<control_proposal>(&request);
   if (proposal == nullptr)
     return describe_request(request);
@@ -65,14 +65,14 @@ public:
   std::string asked() {
     std::string result;
     for (auto& x : core.take_requests()) {
-      result += (result.empty() ? "" : ", ") + describe_request(x.what);
+      result += (result.empty() ? "" : ", ") + describe_step(x.what);
       open.push_back(std::move(x));
     }
     return result;
   }
 
   duty_request take(const std::string& text) {
-    auto found = std::ranges::find_if(open, [&](const auto& x) { return describe_request(x.what) == text; });
+    auto found = std::ranges::find_if(open, [&](const auto& x) { return describe_step(x.what) == text; });
     CAF_REQUIRE(found != open.end());
     auto result = std::move(*found);
     open.erase(found);

@@ -70,7 +70,7 @@ std::size_t acknowledged(client& user, std::uint64_t partition, std::size_t firs
 class beliefs {
 public:
   beliefs(cluster& servers, client& user) : servers_{servers}, user_{user} {
-    first_ = user.members(0).roster.version;
+    first_ = user.members(0).roster;
   }
 
   void look() {
@@ -82,7 +82,7 @@ public:
         suspects.emplace(i, id);
       for (auto id : x.dead)
         dead.emplace(i, id);
-      last_ = std::max(last_, x.roster.version);
+      changed_ = changed_ || !std::ranges::equal(x.roster.members, first_.members, is_same_member);
     }
     suspected_ += news(suspects, suspects_);
     declared_dead_ += news(dead, dead_);
@@ -94,19 +94,22 @@ public:
     return declared_dead_;
   }
 
-  /// Returns true if the members have changed, because each change raises the version.
+  /// Returns true if the members have changed. The version also rises when a member tells its client port.
   [[nodiscard]] bool roster_changed() const noexcept {
-    return last_ != first_;
+    return changed_;
   }
 
   [[nodiscard]] std::string describe() const {
     return std::to_string(looks_) + " looks: " + std::to_string(suspected_) + " suspicions, "
-           + std::to_string(declared_dead_) + " taken for dead, version of the roster " + std::to_string(first_.value())
-           + " before and " + std::to_string(last_.value()) + " after";
+           + std::to_string(declared_dead_) + " taken for dead";
   }
 
 private:
   using pairs = std::set<std::pair<std::size_t, kommander::node_id>>;
+
+  static bool is_same_member(const kommander::member_info& x, const kommander::member_info& y) {
+    return x.id == y.id && x.role == y.role && x.joined == y.joined;
+  }
 
   /// Returns the number of pairs in `now` that were not in the previous result.
   static std::size_t news(const pairs& now, pairs& before) {
@@ -118,8 +121,8 @@ private:
 
   cluster& servers_;
   client& user_;
-  kommander::roster_version first_;
-  kommander::roster_version last_;
+  kommander::cluster_roster first_;
+  bool changed_ = false;
   pairs suspects_;
   pairs dead_;
   std::size_t suspected_ = 0;
