@@ -50,6 +50,7 @@ proposal_outcome outcome(status code) noexcept {
     case status::proposal_timeout:
     case status::replication_failed:
     case status::operation_cancelled:
+    case status::pending:
     case status::session_expired:
     case status::storage_failed: return proposal_outcome::unknown;
     default: return is_valid(code) ? proposal_outcome::not_applied : proposal_outcome::unknown;

@@ -73,7 +73,12 @@ change_result describe(const operation_info& operation, const partition_map& map
     case operation_phase::done: result.code = status::success; break;
     case operation_phase::cancelled: result.code = status::operation_cancelled; break;
     case operation_phase::failed: result.code = status::errored; break;
-    default: result.code = status::pending; break;
+    default:
+      result.code = status::pending;
+      result.reason =
+        "operation " + to_string(operation.id) + " is still in phase " + std::string{to_string(operation.phase)}
+        + (operation.reason.empty() ? "" : " (" + operation.reason + ")") + "; await_operation waits for its end";
+      break;
   }
   return result;
 }

@@ -18,6 +18,9 @@ using std::chrono::milliseconds;
 /// Maximum delay of time-outs. No timer runs while no request is open.
 constexpr milliseconds caller_tick_interval{50};
 
+/// Time in which a former leader may still answer.
+constexpr milliseconds former_leader_time{500};
+
 /// Minimum time between two log lines about invalid messages.
 constexpr duration complaint_interval = std::chrono::seconds{10};
 
@@ -32,7 +35,29 @@ struct open_request {
     promise;
   partition_id elsewhere{}; ///< Partition of which node `asked` was believed to be the leader.
   node_id asked{};
+  time_point lost_at = time_point::max(); ///< End of the wait for a former leader.
 };
+
+/// Returns an answer without its content. The status of a proposal must still tell the truth about its entries.
+bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
+  auto* forwarded = std::get_if<forwarded_reply>(&reply);
+  auto* batch =
+    forwarded != nullptr && forwarded->answer ? std::get_if<propose_batch_result>(&*forwarded->answer) : nullptr;
+  if (batch != nullptr) {
+    for (auto& result : batch->results) // the beginning of a reason still shows the refusal
+      result.reason.resize(std::min(result.reason.size(), bytes_max / 2 / batch->results.size() + 1));
+    if (auto body = encode(reply); body.size() <= bytes_max)
+      return body;
+  }
+  auto refuse = [&]<class Reply>(const Reply&) {
+    Reply refusal;
+    refusal.code = batch != nullptr ? status::replication_failed : status::payload_too_large;
+    refusal.reason = "the answer has " + std::to_string(size) + " bytes, and nodes send each other "
+                     + std::to_string(bytes_max) + " at most";
+    return encode(node_reply{std::move(refusal)});
+  };
+  return std::visit(refuse, reply);
+}
 
 class caller_impl final : public node_caller_actor::base {
 public:
@@ -64,6 +89,7 @@ public:
       [this](forwarded_request& what) { return ask<forwarded_reply>(std::move(what)); },
       [this](status_question& question) { return ask<status_report>(std::move(question.what), question.of); },
       [this](const node_calls& calls) { on_calls(calls); },
+      [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const caller_tick&) { on_tick(); },
     };
   }
@@ -366,18 +392,8 @@ private:
     if (!link)
       return;
     auto body = encode(reply);
-    if (body.size() > parts_.body_bytes_max) {
-      auto reason = "the answer has " + std::to_string(body.size()) + " bytes, and nodes send each other "
-                    + std::to_string(parts_.body_bytes_max) + " at most";
-      body = std::visit(
-        [&]<class Reply>(const Reply&) {
-          Reply refusal;
-          refusal.code = status::payload_too_large;
-          refusal.reason = reason;
-          return encode(node_reply{std::move(refusal)});
-        },
-        reply);
-    }
+    if (body.size() > parts_.body_bytes_max)
+      body = shortened(reply, body.size(), parts_.body_bytes_max);
     send(link, link_send{{message(partition, to, node_answer{id.value(), std::move(body)})}});
   }
 
@@ -392,8 +408,20 @@ private:
 
   // -- time -----------------------------------------------------------------------------------------------------------
 
+  /// The forwarder repeats the requests of applications by itself.
+  void on_leader_moved(partition_id partition) {
+    for (auto& [id, open] : open_)
+      if (open.asked && open.elsewhere == partition && !std::holds_alternative<forwarded_request>(open.what))
+        open.lost_at = std::min(open.lost_at, now() + former_leader_time);
+  }
+
   void on_tick() {
     ticks_ = false;
+    for (auto next = open_.begin(); next != open_.end();)
+      if (const auto& [id, open] = *next++; open.lost_at <= now())
+        refuse(id, status::proposal_timeout,
+               "partition " + to_string(open.elsewhere) + " has a new leader, and "
+                 + parts_.links->short_name(open.asked) + " has not answered; the outcome of the request is unknown");
     for (auto id : table_.expired(now()))
       refuse(id, status::proposal_timeout,
              "no answer within " + std::to_string(parts_.timeout.count())

@@ -21,6 +21,11 @@ namespace kommander {
 /// Sent to itself while requests are open.
 struct caller_tick {};
 
+/// The partition has a new leader. Requests to the former one may be lost.
+struct leader_moved {
+  partition_id partition;
+};
+
 /// Actor of this node that knows the leaders.
 using leader_source = cafx::typed<leader_result(get_leader)>;
 
@@ -88,14 +93,14 @@ constexpr bool is_momentary(status code) noexcept {
 ///  - `node_is_not_leader`: no leader is known.
 ///  - `unknown_partition`: the partition does not run on the node that should lead it.
 ///  - `proposal_queue_full`: too many requests are open on this node, or from this node on the other one.
-///  - `proposal_timeout`: no answer in time. The effect is unknown.
+///  - `proposal_timeout`: no answer in time, or soon after a change of the leader. The effect is unknown.
 ///  - `stopping`: this node stops.
 ///  - `replication_failed`: this node or the partition stops. The effect is unknown.
 using node_caller_actor =
   cafx::typed<control_result(control_proposal), range_part(range_export), group_report(group_request),
               control_result(contact_request), control_result(handover_request), load_report(load_question),
               progress_report(progress_request), founding_reply(founding_call), forwarded_reply(forwarded_request),
-              status_report(status_question), void(node_calls), void(caller_tick)>;
+              status_report(status_question), void(node_calls), void(leader_moved), void(caller_tick)>;
 
 struct node_caller_parts {
   node_id self;
@@ -106,7 +111,8 @@ struct node_caller_parts {
   /// Maximum number of open requests, and of calls of one peer under way. Most are requests of applications, and
   /// `forwarder_parts::open_max` leaves room for the others.
   std::size_t open_max = 4096;
-  std::size_t body_bytes_max = std::size_t{5} << 20; ///< Maximum size of an answer, in bytes. Links must accept it.
+  /// Maximum size of an answer, in bytes. Links must accept it.
+  std::size_t body_bytes_max = answer_bytes_max + (std::size_t{64} << 10);
 };
 
 /// The actor ends with an exit message, and answers all callers before.
@@ -115,6 +121,7 @@ node_caller_actor spawn_node_caller(caf::actor_system& system, node_caller_parts
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'310, kommander::caller_tick)
+KOMMANDER_LOCAL_MESSAGE(20'321, kommander::leader_moved)
 KOMMANDER_LOCAL_MESSAGE(20'311, kommander::contact_request)
 KOMMANDER_LOCAL_MESSAGE(20'312, kommander::load_question)
 KOMMANDER_LOCAL_MESSAGE(20'313, kommander::status_question)

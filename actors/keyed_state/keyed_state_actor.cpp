@@ -81,20 +81,17 @@ public:
 
   applied apply(const apply_entries& committed) {
     auto& own = data_.at(committed.partition);
-    std::vector<entry_failure> failures;
-    for (const auto& next : committed.entries) {
+    auto answer = apply_each(committed, [&own](const entry& next) {
       if (next.index <= own.index)
-        continue;
-      try {
-        own.state->apply(next);
-      } catch (const refused& why) {
-        failures.push_back({next.index, why.what()});
-      }
-      own.index = next.index;
+        return;
+      own.index = next.index; // also for a refused entry
       ++own.fresh;
-    }
-    auto answer = stored_after(committed.partition, own);
-    answer.failures = std::move(failures);
+      own.state->apply(next);
+    });
+    if (answer.stop)
+      own.index = answer.stop->rest.front().index - 1;
+    else
+      answer.durable_index = stored_after(committed.partition, own).durable_index;
     return answer;
   }
 

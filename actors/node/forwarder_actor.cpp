@@ -376,12 +376,14 @@ private:
       return true;
     if (is_misdirected(reply.code) || (is_uncertain(reply.code) && is_repeatable(open.what)))
       return true;
-    // If the partition has not answered, the request did not arrive: this node has no link to the leader, or the
-    // partition moves to other nodes.
+    // If the partition has not answered, the request did not arrive: this node has no link to the leader, the
+    // partition moves to other nodes, or this node still joins.
     auto map = parts_.links->map();
     const auto* known = map ? map->find(partition_in(open.what)) : nullptr;
     auto exists = known != nullptr && known->state != partition_state::removed;
-    return !reply.answer && (reply.code == status::errored || (reply.code == status::unknown_partition && exists));
+    return !reply.answer
+           && (reply.code == status::errored || reply.code == status::unauthorized
+               || (reply.code == status::unknown_partition && exists));
   }
 
   // -- answers --------------------------------------------------------------------------------------------------------

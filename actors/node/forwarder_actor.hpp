@@ -25,11 +25,6 @@ namespace kommander {
 /// Timer message of the forwarder to itself, while requests are open.
 struct forwarder_tick {};
 
-/// The partition has a new leader. Requests to the former one may be lost.
-struct leader_moved {
-  partition_id partition;
-};
-
 using forwarder_actor = cafx::extended<log_actor, void(forwarder_tick), void(leader_moved)>;
 
 struct forwarder_parts {
@@ -57,4 +52,3 @@ forwarder_actor spawn_forwarder(caf::actor_system& system, forwarder_parts parts
 } // namespace kommander
 
 KOMMANDER_LOCAL_MESSAGE(20'320, kommander::forwarder_tick)
-KOMMANDER_LOCAL_MESSAGE(20'321, kommander::leader_moved)

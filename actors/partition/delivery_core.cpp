@@ -57,6 +57,20 @@ std::optional<delivery_batch> delivery_core::next() {
   return batch;
 }
 
+void delivery_core::stopped(std::vector<entry> rest) {
+  lazy_deque<item> again;
+  for (std::size_t i = 1; i < rest.size(); ++i)
+    again.push_back({rest[i].index, rest[i]});
+  if (outstanding_ > rest.back().index)
+    again.push_back({outstanding_, std::nullopt});
+  for (auto& later : waiting_)
+    again.push_back(std::move(later));
+  if (!gave_up_)
+    waiting_ = std::move(again);
+  outstanding_ = only_ = rest.front().index;
+  handled_ = only_ - 1;
+}
+
 log_index delivery_core::leave_out(const std::vector<skipped_entry>& all, log_index commit) {
   if (all.empty() && left_out_.empty())
     return {};

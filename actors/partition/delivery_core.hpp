@@ -44,6 +44,10 @@ public:
     skip_silent();
   }
 
+  /// The state machine has applied the outstanding message up to the first entry of `rest`. That entry stays outstanding,
+  /// and the others wait again.
+  void stopped(std::vector<entry> rest);
+
   /// Sets the entries that are not delivered. An entry with a decision above `commit` waits until the decision is
   /// committed or removed from the log. Returns a skipped entry that the state machine has already applied; 0: none.
   log_index leave_out(const std::vector<skipped_entry>& all, log_index commit);

@@ -97,10 +97,10 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](query& x) { return on_query(x); },
     [this](propose_batch& x) { return leads_or_forwards(x, cost_of(x), [&] { return on_batch(x); }); },
     [this](commit_proposal& x) {
-      return leads_or_forwards(x, small_request, [&] { return on_decision(x.ticket, verdict::commit); });
+      return leads_or_forwards(x, small_request, [&] { return on_decision(x.ticket, x.key_hash, verdict::commit); });
     },
     [this](rollback_proposal& x) {
-      return leads_or_forwards(x, small_request, [&] { return on_decision(x.ticket, verdict::rollback); });
+      return leads_or_forwards(x, small_request, [&] { return on_decision(x.ticket, x.key_hash, verdict::rollback); });
     },
     [this](checkpoint& x) { return leads_or_forwards(x, small_request, [&] { return on_checkpoint(); }); },
     [this](const get_pending_tickets&) {
@@ -155,7 +155,7 @@ void partition_impl::on_messages(const peer_messages& received) {
     else if (const auto* beat = std::get_if<heartbeat>(&message.body))
       note_snapshot_required(beat->snapshot_required);
     if (core_.leader_id() == message.from && core_.current_term() == message.term)
-      freshness_.heard(message, now(), delivery_.handled());
+      freshness_.heard(message, now(), delivery_.handled(), core_.log());
   }
   stepped(received.messages.size());
 }

@@ -3,6 +3,7 @@
 
 #include <optional>
 
+#include "actors/raft/raft_log.hpp"
 #include "kommander/detail/raft_message.hpp"
 
 namespace kommander {
@@ -10,18 +11,20 @@ namespace kommander {
 class replica_freshness {
 public:
   /// Notes a message of the leader. An ordinary heartbeat proves nothing: its commit index ends at this replica's log.
-  void heard(const raft_message& message, time_point now, log_index applied) {
-    complete_at(applied);
+  void heard(const raft_message& message, time_point now, log_index applied, const raft_log& log) {
+    complete_at(applied, log);
     const auto* append = std::get_if<append_request>(&message.body);
     const auto* beat = std::get_if<heartbeat>(&message.body);
     if (!awaited_ && (append != nullptr || (beat != nullptr && beat->sleep)))
-      awaited_ = known_commit{append != nullptr ? append->commit : beat->commit.index, now};
+      awaited_ = known_commit{append != nullptr ? append->commit : beat->commit.index, message.term, now};
   }
 
-  /// Returns the last known time at which no entry after `applied` was committed.
-  time_point complete_at(log_index applied) {
+  /// Returns the last known time at which no entry after `applied` was committed. 0: none since the start.
+  time_point complete_at(log_index applied, const raft_log& log) {
     if (awaited_ && awaited_->index <= applied) {
-      complete_at_ = awaited_->time;
+      // A leader knows all committed entries only when one of its own term is among them (Raft paper, section 8).
+      if (log.term_at(awaited_->index) == awaited_->term)
+        complete_at_ = awaited_->time;
       awaited_.reset();
     }
     return complete_at_;
@@ -30,6 +33,7 @@ public:
 private:
   struct known_commit {
     log_index index;
+    raft_term term;
     time_point time;
   };
 

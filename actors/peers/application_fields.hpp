@@ -46,12 +46,12 @@ void fields(Codec& codec, propose_batch& request) {
 
 template <class Codec>
 void fields(Codec& codec, commit_proposal& request) {
-  codec(request.partition, request.ticket);
+  codec(request.partition, request.ticket, request.key_hash);
 }
 
 template <class Codec>
 void fields(Codec& codec, rollback_proposal& request) {
-  codec(request.partition, request.ticket);
+  codec(request.partition, request.ticket, request.key_hash);
 }
 
 template <class Codec>

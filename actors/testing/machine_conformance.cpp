@@ -66,6 +66,7 @@ public:
         message.entries.push_back(std::move(made));
       }
       auto reply = ask<applied>(machine_.plain, std::move(message));
+      expect(!reply.stop, "an entry has thrown an exception");
       expect(reply.durable_index < log_index{next}, "durable_index is above the last entry");
       expect(reply.durable_index >= durable_ || !reply.durable_index, "durable_index has decreased");
       durable_ = std::max(durable_, reply.durable_index);

@@ -22,7 +22,7 @@ enum class part : std::uint8_t {
 };
 
 constexpr std::size_t bucket_bytes = sizeof(table) + sizeof(std::uint32_t);
-constexpr std::size_t answer_bytes_max = std::size_t{1} << 20;
+constexpr std::size_t page_bytes_max = std::size_t{1} << 20;
 
 std::string bucket_of(std::string_view key) {
   return key_of(table::buckets, kommander::route_key(key));
@@ -38,7 +38,7 @@ bool add(answer& to, const question& asked, const item& next, std::size_t& size)
     return true;
   size += next.key.size() + next.value.size();
   to.items.push_back(next);
-  return to.items.size() < asked.limit && size < answer_bytes_max;
+  return to.items.size() < asked.limit && size < page_bytes_max;
 }
 
 } // namespace
@@ -185,8 +185,8 @@ answer partition_data::list_changes(const std::string& bucket, const question& a
   result.forgotten = all_.get<revision>(bucket + key_of(part::forgotten)).value_or(revision{}) > asked.since;
   std::size_t size = 0;
   auto has_room = !result.forgotten;
-  all_.walk(bucket + key_of(part::change, asked.since.value() + 1), bucket + key_of(part::outcome),
-            [&](auto, auto record) {
+  all_.walk(bucket + key_of(part::change, std::max(asked.since, asked.since + 1).value()),
+            bucket + key_of(part::outcome), [&](auto, auto record) {
               auto next = records::read<item>(record);
               if (!has_room && next.changed != result.latest) // the changes of a transaction stay together
                 return false;

@@ -56,7 +56,7 @@ public:
   result<outcome> commit(const transaction& work) const;
 
   /// Returns the items with keys that begin with `prefix`, for example "users/", in order. Repeat the call with the last key
-  /// as `after`, until there are no items.
+  /// as `after`, until there are no items. A `limit` of 0 counts as 1. A key without '/' is a folder by itself.
   [[nodiscard]] result<answer> scan(const std::string& prefix, const std::string& after = {},
                                     std::uint64_t limit = 1000) const {
     return ask({topic::range, prefix, after, {}, limit, {}}, replicas);

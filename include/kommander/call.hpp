@@ -160,15 +160,16 @@ void ask(Self* self, const Handle& receiver, Request request, Success success, F
   static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
   detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(receiver), caf::make_message(std::move(request)),
                        [=](cafx::message_content* received, const caf::error& why) mutable {
+                         auto fail = [&](caf::error reason) { failed(reason); }; // handlers may take `caf::error&`
                          if (received == nullptr)
-                           return failed(why);
+                           return fail(why);
                          auto content = cafx::take<answer_of<Request>>(*received);
                          if (!content)
-                           return failed(caf::make_error(caf::sec::unexpected_response));
+                           return fail(caf::make_error(caf::sec::unexpected_response));
                          if (auto answer = checked(*std::move(content)))
                            success(*answer);
                          else
-                           failed(error_of(answer.error()));
+                           fail(error_of(answer.error()));
                        });
 }
 

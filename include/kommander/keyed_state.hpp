@@ -41,12 +41,6 @@ private:
   hash_range range_;
 };
 
-/// Thrown by `keyed_state::apply` to refuse an entry, before it has changed anything. The caller of the proposal gets the
-/// text as `propose_result::reason`, and every other node refuses the entry as well.
-struct refused : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
 /// Data of one partition. All functions are called one after the other. Depend on nothing but the entries: no clock, no
 /// random numbers. Otherwise replicas differ. A function that throws stops its partition on this node, except `query` and
 /// an `apply` that throws `refused`.

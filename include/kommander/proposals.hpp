@@ -149,12 +149,19 @@ struct query {
   std::chrono::milliseconds timeout{0};     ///< Time until the answer. 0: `proposal_timeout`.
 };
 
+/// Maximum size of the answer to a query, in bytes. Above it, the query gets `payload_too_large`.
+inline constexpr std::size_t answer_bytes_max = std::size_t{5} << 20;
+
+/// `query_result::age` of a replica that has not been complete since its start.
+inline constexpr std::chrono::milliseconds unknown_age = std::chrono::years{1};
+
 struct query_result {
   status code = status::errored;
   bytes answer;    ///< Answer of the state machine.
   log_index index; ///< The answer includes at least the entries up to this one.
   /// Policy `local`: time since this replica was last known to be complete. Only newer writes may be missing, apart from
-  /// delays of the network. In an idle partition, the age grows although nothing is missing.
+  /// delays of the network, and the election timeout in which a former leader does not know of its successor. In an idle
+  /// partition, the age grows although nothing is missing. See also `unknown_age`.
   std::chrono::milliseconds age{0};
   node_info leader;   ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user; empty on success.

@@ -5,6 +5,7 @@
 #include <exception>
 #include <functional>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -28,7 +29,19 @@ struct apply_entries {
 /// Entry that the state machine refused.
 struct entry_failure {
   log_index index;
-  std::string reason;
+  std::string reason; ///< Callers get its first 1,024 bytes.
+};
+
+/// Thrown within `apply_each` or by `keyed_state::apply` to refuse an entry, before it has changed anything. The caller of
+/// the proposal gets the text as `propose_result::reason`, and every other node refuses the entry as well.
+struct refused : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// Place at which an exception has stopped the state machine.
+struct apply_stop {
+  std::vector<entry> rest; ///< The entry that has thrown, and all later ones of the message.
+  std::exception_ptr thrown;
 };
 
 /// Answer to entries. Each failure becomes a `replication_error` event, and delivery continues.
@@ -37,14 +50,33 @@ struct applied {
   /// that reports this index must do so from its first answer on.
   log_index durable_index;
   std::vector<entry_failure> failures; ///< Refused entries of this message.
+  std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
 };
+
+/// Calls `apply(entry)` for each entry, and returns the answer without a `durable_index`. `refused` becomes a failure. Any
+/// other exception stops the partition on this node, and the error names this entry. Then store nothing: the state may
+/// contain a part of the entry.
+template <class Apply>
+applied apply_each(const apply_entries& committed, Apply apply) {
+  applied answer;
+  for (auto next = committed.entries.begin(); next != committed.entries.end() && !answer.stop; ++next) {
+    try {
+      apply(*next);
+    } catch (const refused& why) {
+      answer.failures.push_back({next->index, why.what()});
+    } catch (...) {
+      answer.stop = apply_stop{{next, committed.entries.end()}, std::current_exception()};
+    }
+  }
+  return answer;
+}
 
 /// Actor of the application. It receives the next message of a partition after its answer to the last one. One actor
 /// may serve all partitions. An `error` as the answer counts for all entries of the message. Only entries of kind
 /// `command` are delivered.
 ///
-/// A handler that throws stops only its partition on this node, at that entry; the actor continues. The error names the
-/// entry. Restart the node with a corrected state machine, or remove the entry with `rollback_proposal`. Partition 0
+/// A handler that throws stops only its partition on this node, at that entry; the actor continues. With `apply_each`,
+/// the error names the entry at once; otherwise after a restart of the node. Restart the node with a corrected state machine, or remove the entry with `rollback_proposal`. Partition 0
 /// itself continues: only the application's entries in it wait.
 using state_machine = cafx::typed<applied(apply_entries)>;
 

@@ -401,3 +401,96 @@ CAF_TEST(each node tells by name when it last heard each peer) {
   CAF_CHECK_NOT_EQUAL(x.call(3, get_metrics{})->text.find("\nkommander_unanswered_forwards_total 1\n"),
                       std::string::npos);
 }
+
+CAF_TEST(long reasons do not turn an applied batch into a refused one) {
+  word_cluster x{{.adjust = [](raft_config& config) { config.proposal_queue_entries_max = 8000; }}};
+  propose_batch batch{p, {{"a", bytes{"good"}}}};
+  batch.entries.resize(6000, {"a", bytes{"forbidden" + std::string(1100, '!')}});
+  for (auto number : {x.leader_of(p), x.follower()}) {
+    auto results = x.get<propose_batch_result>(number, batch).results;
+    CAF_CHECK(results.front().code == status::success && results.front().reason.empty());
+    CAF_CHECK(results.back().code == status::success && results.back().reason.starts_with("the word is forbidden"));
+    CAF_CHECK_LESS_OR_EQUAL(results.back().reason.size(), 1024u);
+  }
+  CAF_CHECK_EQUAL(words_of(x, 1, "a"), "good good ");
+}
+
+CAF_TEST(an answer has the same limit at each node) {
+  word_cluster x;
+  auto add = [&](std::size_t size) { CAF_REQUIRE(x.call(1, propose{p, "a", std::string(size - 1, 'w')})); };
+  add(3 << 20);
+  add(2 << 20);
+  for (auto number : x.up())
+    CAF_CHECK_EQUAL(words_of(x, number, "a").size(), std::size_t{5} << 20);
+  add(1);
+  for (auto number : x.up())
+    CAF_CHECK(fails_with(x.call(number, query{p, bytes{"a"}}), status::payload_too_large, "5242881 bytes"));
+}
+
+CAF_TEST(a decision finds its key from a node that has missed a split) {
+  word_cluster x;
+  auto leader = x.leader_of(p);
+  auto behind = x.follower();
+  auto manual = word_for("k", "x");
+  while (manual.key_hash <= key_hash_max / 2) // the upper half moves
+    manual = word_for(manual.type + "k", "x");
+  manual.auto_commit = false;
+  x.isolate(behind);
+  CAF_REQUIRE(x.call(leader, split_partition{p}));
+  auto open = x.call(leader, manual);
+  CAF_REQUIRE(open);
+  x.heal();
+  auto decided = x.call(behind, commit_proposal{.ticket = open->ticket, .key_hash = manual.key_hash});
+  CAF_CHECK_EQUAL(decided ? "" : decided.error().message, "");
+  CAF_CHECK_EQUAL(words_by_key(x, leader, manual.type), "x ");
+}
+
+CAF_TEST(a merge does not wait for the answer of a leader that has crashed) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    word_cluster x{
+      {.partitions = 2, .seed = seed, .adjust = [](raft_config& config) { config.proposal_timeout = 1h; }}};
+    x.network->set_faults({.delay_min = 1ms, .delay_max = 3ms});
+    auto lost = seed % 3 + 1;
+    auto other = lost % 3 + 1;
+    auto merge = x.ask<change_result>(x.node(other), merge_partitions{p, partition_id{2}});
+    x.scheduler.run_for(std::chrono::milliseconds{5 + 2 * seed});
+    x.crash(lost);
+    auto is_open = [](const operation_info& operation) { return !is_over(operation.phase); };
+    x.wait_until([&] { return std::ranges::none_of(x.call(other, get_partition_map{})->operations, is_open); },
+                 "the merge ends long before a call would time out");
+  }
+}
+
+CAF_TEST(a request waits while its node joins) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    word_cluster x{{.seed = seed}};
+    x.network->set_faults({.delay_min = 1ms, .delay_max = 40ms});
+    auto added = x.add_node();
+    CAF_REQUIRE(x.start(added));
+    std::vector<testing::pending_ptr<propose_result>> answers;
+    for (auto i = 0; i < 100; ++i, x.scheduler.run_for(5ms))
+      answers.push_back(x.ask<propose_result>(x.node(added), word_for("a", "x")));
+    auto is_refused = [&](const auto& answer) { return x.await(answer).code == status::unauthorized; };
+    CAF_CHECK(std::ranges::none_of(answers, is_refused));
+  }
+}
+
+CAF_TEST(an entry that throws within a batch is named and can be removed without a restart) {
+  word_cluster x;
+  auto leader = x.leader_of(p);
+  propose_batch batch{p, {}};
+  for (const auto* word : {"one", "forbidden", "poison", "two", "three"})
+    batch.entries.push_back({"a", bytes{word}});
+  auto results = x.get<propose_batch_result>(leader, batch).results;
+  CAF_CHECK_EQUAL(results[0].reason, "");
+  CAF_CHECK_EQUAL(results[1].reason, "the word is forbidden");
+  auto named = "thrown at entry " + to_string(results[2].index) + " (type \"a\")";
+  CAF_CHECK_NOT_EQUAL(results[2].reason.find(named), std::string::npos);
+  x.wait_until([&] { return x.call(1, rollback_proposal{p, results[2].ticket}).ok(); }, "the entry is removed");
+  for (auto number : x.up())
+    x.wait_until(
+      [&] {
+        return x.get<query_result>(number, query{p, bytes{"a"}, read_policy::local}).answer.view() == "one two three ";
+      },
+      "each replica has the other entries");
+}

@@ -132,3 +132,22 @@ CAF_TEST(a query that may not be forwarded stays on its node while it waits and 
   lead(2);
   CAF_CHECK(nodes.await(open).code == status::proposal_timeout);
 }
+
+CAF_TEST(an election does not make an old state look fresh) {
+  word_cluster x;
+  CAF_REQUIRE(x.call(1, propose{p, "a", "x"}));
+  for (auto number : x.up())
+    x.crash(number);
+  x.scheduler.run_for(60s);
+  x.lose<append_reply>(); // no leader commits its first entry
+  for (std::size_t number = 1; number <= 3; ++number)
+    CAF_REQUIRE(x.start(number));
+  std::size_t answers = 0;
+  for (auto i = 0; i < 100; ++i, x.scheduler.run_for(50ms))
+    for (auto number : x.up())
+      if (auto answer = x.call(number, query{p, bytes{"a"}, read_policy::local})) {
+        ++answers;
+        CAF_REQUIRE(answer->answer.view() == "x " || answer->age >= 1h);
+      }
+  CAF_CHECK_GREATER(answers, 0u);
+}

@@ -11,8 +11,10 @@ namespace cluster_test {
 /// An entry with the type "key" and the payload "word" adds the word to the key. A query names a key.
 struct word_list : kommander::keyed_map {
   void apply(const kommander::entry& next) override {
-    if (next.payload.view() == "forbidden")
-      throw kommander::refused{"the word is forbidden"};
+    if (next.payload.view().starts_with("forbidden"))
+      throw kommander::refused{"the word is " + std::string{next.payload.view()}};
+    if (next.payload.view() == "poison")
+      throw std::runtime_error{"cannot parse this"};
     values[next.type] += std::string{next.payload.view()} + " ";
   }
 

@@ -69,11 +69,11 @@ caf::result<operation_result> node_impl::on_transfer(const transfer_leadership& 
   if (!transfer.target || !is_led_elsewhere || phase_ != node_phase::running)
     return pass_on(transfer);
   auto promise = make_response_promise<operation_promise>();
-  forward_transfer({transfer, promise, now() + 2 * parts_.config.heartbeat_interval});
+  forward_transfer({transfer, promise, now() + 4 * parts_.config.heartbeat_interval});
   return promise;
 }
 
-/// A new leader refuses transfers until it is ready and has heard the target, which takes about one heartbeat.
+/// A new leader refuses transfers until it is ready and has heard the target, which takes up to two heartbeats.
 void node_impl::forward_transfer(open_transfer open) {
   request(caller_, caf::infinite, handover_request{open.what.partition, parts_.links->with_disk(open.what.target)})
     .then(
@@ -153,6 +153,7 @@ void node_impl::on_leader_update(const leader_update& update) {
   if (known != nullptr && !report.halted.empty() && known->halted != report.halted)
     publish(partition_failed{update.partition, report.halted});
   if (known != nullptr && known->leader != report.leader && report.leader) {
+    send(caller_, leader_moved{update.partition});
     send(forwarder_, leader_moved{update.partition});
     counters_->leader_changes.add();
   }

@@ -1,6 +1,7 @@
 // Sends committed entries to the state machine.
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "actors/partition/actor/partition_impl.hpp"
@@ -14,6 +15,7 @@ constexpr std::uint64_t kept_bytes_max = std::uint64_t{64} << 20;
 
 /// Number of refused entries with a reason that their callers may still ask for.
 constexpr std::size_t refusals_max = 4096;
+constexpr std::size_t refusal_bytes_max = 1024;
 
 } // namespace
 
@@ -122,6 +124,8 @@ void partition_impl::deliver_batch(delivery_batch batch) {
 }
 
 void partition_impl::on_applied(const applied& reply) {
+  if (reply.stop)
+    return on_stopped(reply);
   if (stopping_ && failure_.empty()) {
     delivery_.answered();
     return continue_stop();
@@ -135,6 +139,23 @@ void partition_impl::on_applied(const applied& reply) {
   after_delivery();
 }
 
+/// The entries before the exception count as applied. The error then names one entry.
+void partition_impl::on_stopped(const applied& reply) {
+  const auto& rest = reply.stop->rest;
+  auto is_end = !rest.empty() && rest.size() <= outstanding_.size()
+                && std::ranges::equal(rest, std::span{outstanding_}.last(rest.size()), {}, &entry::index,
+                                      &outstanding_entry::index);
+  if (is_end && failure_.empty()) {
+    note_refusals(reply);
+    delivery_.stopped(rest);
+    outstanding_ = {{rest.front().index, rest.front().time}};
+    outstanding_type_ = rest.front().type;
+    outstanding_ticket_ = rest.front().time;
+  }
+  on_apply_error(
+    cafx::exception_answer(reply.stop->thrown ? reply.stop->thrown : std::make_exception_ptr(std::bad_exception{})));
+}
+
 /// Followers keep the reasons too, because a caller may repeat its proposal at the next leader.
 void partition_impl::note_refusals(const applied& reply) {
   while (refusals_.size() > refusals_max)
@@ -143,7 +164,7 @@ void partition_impl::note_refusals(const applied& reply) {
     tell(replication_error{partition_, bad.index, bad.reason});
     auto found = std::ranges::lower_bound(outstanding_, bad.index, {}, &outstanding_entry::index);
     if (found != outstanding_.end() && found->index == bad.index)
-      refusals_.try_emplace(found->ticket, bad.reason);
+      refusals_.try_emplace(found->ticket, bad.reason, 0, refusal_bytes_max);
   }
 }
 

@@ -48,11 +48,12 @@ void partition_impl::on_thrown(const std::string& thrown) {
   auto first = outstanding_.front().index;
   auto where = is_known ? "entry " + to_string(first) + " (type \"" + outstanding_type_ + "\")"
                         : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back().index);
-  auto remedy = is_known
-                  ? "start the node with a corrected state machine, or remove the entry on all nodes: "
-                    "rollback_proposal or `kommanderctl rollback` with its ticket, "
-                      + to_string(outstanding_ticket_)
-                  : "restart the node: it then delivers the entries one at a time, and the error names the entry";
+  auto remedy =
+    is_known ? "start the node with a corrected state machine, or remove the entry on all nodes: "
+               "rollback_proposal or `kommanderctl rollback` with its ticket, "
+                 + to_string(outstanding_ticket_)
+             : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
+               "A state machine that uses apply_each needs no restart for this";
   auto reason = "the state machine has thrown at " + where + " of partition " + to_string(partition_) + ": " + thrown
                 + ". It receives no further entries of this partition on this node; " + remedy;
   tell(replication_error{partition_, first, reason});

@@ -57,13 +57,14 @@ private:
   void submit(propose& request, caller to);
   proposal_id step_proposal(propose_input input, caller to, queue_cost cost);
   propose_result not_proposed(propose_result result);
-  caf::result<propose_result> on_decision(const hlc_timestamp& ticket, verdict decision);
+  caf::result<propose_result> on_decision(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision);
   caf::result<propose_result> on_checkpoint();
   void expire_tickets();
   pending_tickets list_tickets() const;
 
   std::optional<propose_result> answer_early(const propose& request) const;
-  std::optional<propose_result> answer_decision_early(const hlc_timestamp& ticket, verdict decision) const;
+  std::optional<propose_result> answer_decision_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
+                                                      verdict decision) const;
   bool is_applied(log_index index) const noexcept;
   std::optional<propose_result> refuse_content(const propose& request) const;
   std::optional<propose_result> refuse_now() const;
@@ -233,6 +234,7 @@ private:
   /// The state machine has answered for a step; `failure` is empty on success.
   void on_step_done(log_index at, const std::string& failure, bool machine_is_gone);
   void on_applied(const applied& reply);
+  void on_stopped(const applied& reply);
   void note_refusals(const applied& reply);
   /// Adds the reason to a success if the state machine has refused the proposal.
   [[nodiscard]] propose_result with_refusal(propose_result result) const;

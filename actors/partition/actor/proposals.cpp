@@ -105,11 +105,12 @@ proposal_id partition_impl::step_proposal(propose_input input, caller to, queue_
   return id;
 }
 
-caf::result<propose_result> partition_impl::on_decision(const hlc_timestamp& ticket, verdict decision) {
+caf::result<propose_result> partition_impl::on_decision(const hlc_timestamp& ticket, std::uint32_t key_hash,
+                                                        verdict decision) {
   if (decision == verdict::rollback)
     if (auto skips = skip(ticket))
       return std::move(*skips);
-  if (auto early = answer_decision_early(ticket, decision))
+  if (auto early = answer_decision_early(ticket, key_hash, decision))
     return not_proposed(std::move(*early));
   // The state here may be old. The decision is checked again when it is applied.
   const auto* open = delivery_.state().tickets().find_undecided(ticket);
@@ -201,7 +202,7 @@ std::optional<propose_result> partition_impl::answer_early(const propose& reques
   return request.auto_commit ? std::nullopt : refuse_undecided();
 }
 
-std::optional<propose_result> partition_impl::answer_decision_early(const hlc_timestamp& ticket,
+std::optional<propose_result> partition_impl::answer_decision_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
                                                                     verdict decision) const {
   if (auto refused = refuse_now())
     return refused;
@@ -218,6 +219,10 @@ std::optional<propose_result> partition_impl::answer_decision_early(const hlc_ti
     return refusal(status::partition_moved, "proposal " + to_string(ticket) + " has moved from partition "
                                               + to_string(partition_) + " to partition " + to_string(target)
                                               + "; repeat the decision there");
+  // With an old map, a node sends the decision to a former owner of the key, which has never seen the proposal.
+  if (open == nullptr && known == nullptr && key_hash != any_key)
+    if (auto moved = owner().refusal(key_hash, {}))
+      return refusal(status::partition_moved, explain_moved(*moved, key_hash));
   return std::nullopt;
 }
 

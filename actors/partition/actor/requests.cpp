@@ -64,7 +64,13 @@ void partition_impl::deliver_read(read_promise& read, read_result barrier) {
   ask<machine_answer>(
     parts_.machine.queries, machine_query{partition_, std::move(asked.question)},
     [=](const machine_answer& answer) mutable {
-      result.answer = answer.payload;
+      if (answer.payload.size() <= answer_bytes_max) {
+        result.answer = answer.payload;
+      } else {
+        result.code = status::payload_too_large;
+        result.reason = "the answer of the state machine has " + std::to_string(answer.payload.size())
+                        + " bytes, but the maximum is " + std::to_string(answer_bytes_max) + "; ask for it in parts";
+      }
       promise.deliver(std::move(result));
     },
     [=, this](const caf::error& why) mutable {
@@ -76,8 +82,8 @@ void partition_impl::deliver_read(read_promise& read, read_result barrier) {
 
 /// A leader that no longer hears a majority may have a successor.
 std::chrono::milliseconds partition_impl::contact_age() {
-  auto heard = freshness_.complete_at(delivery_.handled());
-  if (const auto* self = std::get_if<leader>(&core_.role())) {
+  auto heard = freshness_.complete_at(delivery_.handled(), core_.log());
+  if (const auto* self = std::get_if<leader>(&core_.role()); self != nullptr && core_.is_ready()) {
     const auto& group = core_.configurations().current();
     std::vector<time_point> answers;
     for (const auto& [id, peer] : self->peers)
@@ -89,7 +95,7 @@ std::chrono::milliseconds partition_impl::contact_age() {
     std::ranges::nth_element(answers, answers.begin() + static_cast<std::ptrdiff_t>(needed - 1), std::greater{});
     heard = answers[needed - 1];
   }
-  return std::chrono::ceil<std::chrono::milliseconds>(now() - heard);
+  return heard == time_point{} ? unknown_age : std::chrono::ceil<std::chrono::milliseconds>(now() - heard);
 }
 
 std::optional<operation_result> partition_impl::refuse_stopped() const {
