@@ -38,7 +38,7 @@ struct open_request {
   time_point lost_at = time_point::max(); ///< End of the wait for a former leader.
 };
 
-/// Returns an answer without its content. The status of a proposal must still tell the truth about its entries.
+/// Returns a shorter answer, or a refusal. The status of a proposal must still tell the truth about its entries.
 bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
   auto* forwarded = std::get_if<forwarded_reply>(&reply);
   auto* batch =

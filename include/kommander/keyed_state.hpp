@@ -49,6 +49,7 @@ public:
   virtual ~keyed_state() = default;
 
   /// Applies a committed entry. Called in index order; after a crash, from the first entry that was not stored.
+  /// Each exception must come before the first change, because the removal of the entry does not undo changes.
   virtual void apply(const entry& next) = 0;
 
   /// Answers a `query`. An exception becomes the reason in its result. The default throws.

@@ -432,7 +432,7 @@ struct node_status {
   hlc_timestamp clock;                      ///< Clock of this node, from which it takes the tickets.
   bool maintenance = false;                 ///< True if this node knows that it is in maintenance.
   std::vector<node_id> disconnected;        ///< Members to which this node has no connection.
-  /// One sentence for each of them that runs, but refuses this node or is refused by it.
+  /// One sentence for each disconnected member that runs, but refuses this node or is refused by it.
   std::vector<std::string> refusals = {};
 };
 

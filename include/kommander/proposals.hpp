@@ -159,9 +159,9 @@ struct query_result {
   status code = status::errored;
   bytes answer;    ///< Answer of the state machine.
   log_index index; ///< The answer includes at least the entries up to this one.
-  /// Policy `local`: time since this replica was last known to be complete. Only newer writes may be missing, apart from
-  /// delays of the network, and the election timeout in which a former leader does not know of its successor. In an idle
-  /// partition, the age grows although nothing is missing. See also `unknown_age`.
+  /// Policy `local`: time since this replica was last known to be complete, or `unknown_age`. Only newer writes may be
+  /// missing, apart from delays of the network. A former leader may miss its successor's writes for an election timeout.
+  /// In an idle partition, the age grows although nothing is missing.
   std::chrono::milliseconds age{0};
   node_info leader;   ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user; empty on success.

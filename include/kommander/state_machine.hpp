@@ -53,9 +53,9 @@ struct applied {
   std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
 };
 
-/// Calls `apply(entry)` for each entry, and returns the answer without a `durable_index`. `refused` becomes a failure. Any
-/// other exception stops the partition on this node, and the error names this entry. Then store nothing: the state may
-/// contain a part of the entry.
+/// Calls `apply(entry)` for each entry, and returns the answer without a `durable_index`. `refused` becomes a failure.
+/// Any other exception stops the partition on this node, and the error names this entry. The entries before it count
+/// as applied and are not delivered again, so keep their effects. The entry that throws must leave no effect.
 template <class Apply>
 applied apply_each(const apply_entries& committed, Apply apply) {
   applied answer;
@@ -76,8 +76,9 @@ applied apply_each(const apply_entries& committed, Apply apply) {
 /// `command` are delivered.
 ///
 /// A handler that throws stops only its partition on this node, at that entry; the actor continues. With `apply_each`,
-/// the error names the entry at once; otherwise after a restart of the node. Restart the node with a corrected state machine, or remove the entry with `rollback_proposal`. Partition 0
-/// itself continues: only the application's entries in it wait.
+/// the error names the entry at once, otherwise after a restart of the node. Restart the node with a corrected state
+/// machine, or remove the entry with `rollback_proposal`. Partition 0 itself continues: only the application's entries
+/// in it wait.
 using state_machine = cafx::typed<applied(apply_entries)>;
 
 // -- queries ------------------------------------------------------------------------------------------------------

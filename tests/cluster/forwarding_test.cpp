@@ -494,3 +494,15 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
       },
       "each replica has the other entries");
 }
+
+CAF_TEST(each rollback removes one of two entries with the same ticket) {
+  word_cluster x{{.nodes = 1}};
+  auto ticket =
+    x.get<propose_result>(1, propose{p, "a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}}}).ticket;
+  for (auto i = 0; i < 2; ++i) {
+    x.wait_until([&] { return !x.call(1, get_partition_status{p})->failure.empty(); }, "the state machine stops");
+    CAF_CHECK(x.call(1, rollback_proposal{p, ticket}));
+  }
+  x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
+  CAF_CHECK_EQUAL(words_of(x, 1, "a"), "x ");
+}

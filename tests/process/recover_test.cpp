@@ -79,7 +79,9 @@ CAF_TEST(the last of three servers continues alone and the others return with em
     CAF_CHECK(inspected.says("LAST ENTRY"));
     CAF_CHECK(inspected.says("n1 n2 n3"));
     constexpr uid_t service = 4711;
-    auto is_root = ::chown(std::string{servers.wal_path(survivor)}.c_str(), service, service) == 0;
+    auto is_root = ::chown(servers.wal_path(survivor).c_str(), service, service) == 0;
+    for (const auto& each : std::filesystem::directory_iterator{servers.wal_path(survivor)})
+      is_root = ::chown(each.path().c_str(), service, service) == 0;
     auto done = recover(servers, {"--reason=two of three are lost"});
     struct stat file {};
     for (const auto& each : std::filesystem::directory_iterator{servers.wal_path(survivor)})

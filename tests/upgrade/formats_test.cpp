@@ -17,6 +17,7 @@
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/node/status_encoding.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
@@ -120,8 +121,27 @@ replicated_state system_state() {
   return state;
 }
 
-std::map<std::string, sample> samples(caf::actor_system& system) {
+/// Requests that nodes forward, and the status that they ask each other for.
+std::map<std::string, sample> samples_between_nodes() {
   std::map<std::string, sample> all;
+  const hlc_timestamp ticket{7 << 22, 1};
+  for (const auto& [name, what] : std::map<std::string, application_request>{
+         {"batch", propose_batch{partition_id{1}, {{"Order", text("one")}}}},
+         {"commit", commit_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
+         {"rollback", rollback_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
+         {"checkpoint", checkpoint{partition_id{1}}},
+         {"query", query{partition_id{1}, text("one")}}})
+    all["node_request_" + name] = sample_of(node_request{forwarded_request{what}}, decode_node_request);
+  node_status node;
+  node.partitions.emplace_back().peers.emplace_back();
+  node.disconnected = {node_id{2}};
+  node.refusals = {"reason"};
+  all["node_status"] = sample_of(node, decode_node_status);
+  return all;
+}
+
+std::map<std::string, sample> samples(caf::actor_system& system) {
+  auto all = samples_between_nodes();
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
     all["raft_messages_" + std::to_string(seed)] = messages_of(seed);
   const moving_state moving{operation_id{9}, partition_id{1}, partition_id{2}, true, {5, 77}, false};

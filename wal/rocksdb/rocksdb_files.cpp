@@ -90,7 +90,8 @@ bool is_older(const std::filesystem::path& x, const std::filesystem::path& y) {
 std::vector<std::filesystem::path> log_files_in(const std::filesystem::path& directory, std::error_code& error) {
   std::vector<std::filesystem::path> files;
   for (std::filesystem::directory_iterator next{directory, error}, end; !error && next != end; next.increment(error))
-    if (next->path().extension() == ".log")
+    if (next->path().extension() == ".log"
+        && next->path().stem().native().find_first_not_of("0123456789") == std::string::npos)
       files.push_back(next->path());
   std::ranges::sort(files, is_older);
   return files;

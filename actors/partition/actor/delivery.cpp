@@ -142,7 +142,8 @@ void partition_impl::on_applied(const applied& reply) {
 /// The entries before the exception count as applied. The error then names one entry.
 void partition_impl::on_stopped(const applied& reply) {
   const auto& rest = reply.stop->rest;
-  auto is_end = !rest.empty() && rest.size() <= outstanding_.size()
+  auto is_end = !rest.empty() && rest.front().index > delivery_.handled() // a snapshot may have come since
+                && rest.size() <= outstanding_.size()
                 && std::ranges::equal(rest, std::span{outstanding_}.last(rest.size()), {}, &entry::index,
                                       &outstanding_entry::index);
   if (is_end && failure_.empty()) {

@@ -15,6 +15,9 @@ namespace {
 /// Partition 0 commits without its state machine while less than this waits for it.
 constexpr std::uint64_t ahead_bytes_max = std::uint64_t{1} << 20;
 
+/// Maximum bytes of an exception's text in an error. It may quote a whole payload.
+constexpr std::size_t thrown_bytes_max = 1024;
+
 /// Pause between transfers of leadership. It grows, because all replicas may have stopped at the same entry.
 constexpr duration handover_pause_min = std::chrono::seconds{10};
 constexpr duration handover_pause_max = std::chrono::minutes{10};
@@ -54,7 +57,8 @@ void partition_impl::on_thrown(const std::string& thrown) {
                  + to_string(outstanding_ticket_)
              : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
                "A state machine that uses apply_each needs no restart for this";
-  auto reason = "the state machine has thrown at " + where + " of partition " + to_string(partition_) + ": " + thrown
+  auto reason = "the state machine has thrown at " + where + " of partition " + to_string(partition_) + ": "
+                + thrown.substr(0, thrown_bytes_max)
                 + ". It receives no further entries of this partition on this node; " + remedy;
   tell(replication_error{partition_, first, reason});
   halt_machine(halt_cause::thrown, std::move(reason), is_known ? first : log_index{});
@@ -113,11 +117,12 @@ void partition_impl::check_skips() {
 
 /// Handles the rollback of the entry at which the state machine has stopped. Empty: the ticket has another entry.
 std::optional<caf::result<propose_result>> partition_impl::skip(const hlc_timestamp& ticket) {
-  if (ticket.time != 0 && ticket == last_skip_.first) {
+  auto has_thrown = halt_ && halt_->entry && halt_->ticket == ticket; // the entries of a proposal share their ticket
+  if (!has_thrown && ticket.time != 0 && ticket == last_skip_.first) {
     parts_.proposals->give_back(small_request);
     return propose_result{status::success, ticket, last_skip_.second, leader_info(), {}};
   }
-  if (!halt_ || !halt_->entry || halt_->ticket != ticket || !works())
+  if (!has_thrown || !works())
     return std::nullopt;
   parts_.proposals->give_back(small_request);
   auto promise = make_response_promise<propose_promise>();
