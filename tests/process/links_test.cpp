@@ -133,8 +133,8 @@ CAF_TEST(a slow link holds a limited number of frames) {
   net.heal();
   x.say(1, "through");
   auto word = y.hear();
-  while (word == "held") // the switch had not handled it yet
-    word = y.hear();
+  for (; word == "held"; word = y.hear()) // the switch had not handled it yet, and a full queue may have lost the word
+    x.say(1, "through");
   CAF_CHECK_EQUAL(word, "through");
 }
 

@@ -136,11 +136,13 @@ CAF_TEST(the log recovers from a crash while it deletes two old log files) {
   auto all = *after(calls).files.at(first).content;
   auto cut = after(calls / 2).files.at(first).content->size();
   CAF_REQUIRE(cut > 0 && cut < all.size() && all.size() < 32768); // one block, which may be divided between records
-  files[first] = all.substr(0, cut);
-  files["000020.log"] = all.substr(cut) + "an incomplete last write";
-  restore(directory / "log", files);
-  for (const auto& x : watch(directory / "log", calls, calls))
-    check_recovery(directory / "copy", image_of(x, unsynced::kept, random), calls, false);
+  for (auto end : {cut, all.size()}) {                            // the second file has intact records, or none
+    files[first] = all.substr(0, end);
+    files["000020.log"] = all.substr(end) + "an incomplete last write";
+    restore(directory / "log", files);
+    for (const auto& x : watch(directory / "log", calls, calls))
+      check_recovery(directory / "copy", image_of(x, unsynced::kept, random), calls, false);
+  }
 }
 
 CAF_TEST(a disk that fails or is full at each call) {

@@ -300,12 +300,14 @@ private:
   /// Checks the complete header of `record`. Returns false if there is a gap before it.
   bool begin(const std::filesystem::path& file, pending_record& record) {
     auto sequence = get_fixed(record.header, 8);
-    // The first intact record has no expected number, but RocksDB never writes behind an incomplete record.
-    if (next_ ? sequence > *next_ : break_ || garbled_before_) {
+    auto count = get_fixed(std::string_view{record.header}.substr(8), 4);
+    // The first intact record has no expected number, but RocksDB never writes behind an incomplete record. The
+    // exception is the empty record with which it ends a recovery, before it deletes the old files.
+    if (next_ ? sequence > *next_ : break_ || (garbled_before_ && count > 0)) {
       gap_ = break_ ? *break_ : before_ ? *before_ : gap{file, record.gap_offset};
       return false;
     }
-    record.end = sequence + get_fixed(std::string_view{record.header}.substr(8), 4);
+    record.end = sequence + count;
     return true;
   }
 

@@ -93,6 +93,11 @@ void check_crowd(const raft_cluster::security_maker& security) {
 
 } // namespace
 
+/// By default, the address sanitizer keeps 256 MiB of freed memory, which would count as growth.
+extern "C" const char* __asan_default_options() {
+  return "quarantine_size_mb=4";
+}
+
 CAF_TEST(ten thousand silent connections to nodes with a secret) {
   check_crowd(with_secret);
 }
