@@ -461,18 +461,20 @@ CAF_TEST(a merge does not wait for the answer of a leader that has crashed) {
   }
 }
 
-CAF_TEST(a request waits while its node joins) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    word_cluster x{{.seed = seed}};
-    x.network->set_faults({.delay_min = 1ms, .delay_max = 40ms});
-    auto added = x.add_node();
-    CAF_REQUIRE(x.start(added));
-    std::vector<testing::pending_ptr<propose_result>> answers;
-    for (auto i = 0; i < 100; ++i, x.scheduler.run_for(5ms))
-      answers.push_back(x.ask<propose_result>(x.node(added), word_for("a", "x")));
-    auto is_refused = [&](const auto& answer) { return x.await(answer).code == status::unauthorized; };
-    CAF_CHECK(std::ranges::none_of(answers, is_refused));
-  }
+CAF_TEST(a request waits until the leader knows its node as a member) {
+  word_cluster x;
+  auto leader = x.leader_of(p);
+  CAF_REQUIRE(x.call(1, transfer_leadership{system_partition, node_id{x.follower()}}));
+  x.network->lose([=](const raft_message& message) {
+    return !message.partition && !message.is_between_nodes() && message.to == node_id{leader};
+  });
+  auto added = x.add_node();
+  CAF_REQUIRE(x.start(added));
+  x.wait_until([&] { return x.call(added, get_leader{p}).ok(); }, "the new node has the partition");
+  auto answer = x.ask<propose_result>(x.node(added), word_for("a", "x"));
+  x.scheduler.run_for(1500ms);
+  x.lose<>();
+  CAF_CHECK_EQUAL(x.await(answer).reason, "");
 }
 
 CAF_TEST(an entry that throws within a batch is named and can be removed without a restart) {
