@@ -70,7 +70,13 @@ std::size_t acknowledged(client& user, std::uint64_t partition, std::size_t firs
 class beliefs {
 public:
   beliefs(cluster& servers, client& user) : servers_{servers}, user_{user} {
-    first_ = user.members(0).roster;
+    // Each member tells its client port after its start, which raises the version.
+    auto has_told = [](const kommander::member_info& member) { return member.client.port != 0; };
+    CAF_CHECK(eventually([&] {
+      auto roster = user.members(0).roster;
+      first_ = roster.version;
+      return roster.members.size() == servers.size() && std::ranges::all_of(roster.members, has_told);
+    }));
   }
 
   void look() {
@@ -82,7 +88,7 @@ public:
         suspects.emplace(i, id);
       for (auto id : x.dead)
         dead.emplace(i, id);
-      changed_ = changed_ || !std::ranges::equal(x.roster.members, first_.members, is_same_member);
+      last_ = std::max(last_, x.roster.version);
     }
     suspected_ += news(suspects, suspects_);
     declared_dead_ += news(dead, dead_);
@@ -94,22 +100,19 @@ public:
     return declared_dead_;
   }
 
-  /// Returns true if the members have changed. The version also rises when a member tells its client port.
+  /// Returns true if the members have changed, because each change raises the version.
   [[nodiscard]] bool roster_changed() const noexcept {
-    return changed_;
+    return last_ != first_;
   }
 
   [[nodiscard]] std::string describe() const {
     return std::to_string(looks_) + " looks: " + std::to_string(suspected_) + " suspicions, "
-           + std::to_string(declared_dead_) + " taken for dead";
+           + std::to_string(declared_dead_) + " taken for dead, version of the roster " + std::to_string(first_.value())
+           + " before and " + std::to_string(last_.value()) + " after";
   }
 
 private:
   using pairs = std::set<std::pair<std::size_t, kommander::node_id>>;
-
-  static bool is_same_member(const kommander::member_info& x, const kommander::member_info& y) {
-    return x.id == y.id && x.role == y.role && x.joined == y.joined;
-  }
 
   /// Returns the number of pairs in `now` that were not in the previous result.
   static std::size_t news(const pairs& now, pairs& before) {
@@ -121,8 +124,8 @@ private:
 
   cluster& servers_;
   client& user_;
-  kommander::cluster_roster first_;
-  bool changed_ = false;
+  kommander::roster_version first_;
+  kommander::roster_version last_;
   pairs suspects_;
   pairs dead_;
   std::size_t suspected_ = 0;
