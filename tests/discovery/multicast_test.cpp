@@ -84,9 +84,15 @@ bool skipped() {
   return !problem.empty();
 }
 
-std::size_t threads() {
-  auto all = std::filesystem::directory_iterator{"/proc/self/task"};
-  return static_cast<std::size_t>(std::distance(begin(all), end(all)));
+using thread_set = std::set<std::filesystem::path>;
+
+/// Returns the threads of this process that are not in `known`. Threads of an earlier test may still end meanwhile.
+thread_set threads(const thread_set& known = {}) {
+  thread_set found;
+  for (const auto& each : std::filesystem::directory_iterator{"/proc/self/task"})
+    if (!known.contains(each.path()))
+      found.insert(each.path());
+  return found;
 }
 
 } // namespace
@@ -169,11 +175,11 @@ CAF_TEST(when a discovery has stopped it tells nothing and its thread ends) {
     participant x{system, node(1), quick()};
     participant y{system, node(2), quick()};
     x.found->await_nodes(1);
-    CAF_CHECK_EQUAL(threads(), before + 2);
+    CAF_CHECK_EQUAL(threads(before).size(), 2u);
     x.discovery->stop();
     auto told = x.found->all().size();
     y.discovery->stop();
-    CAF_CHECK(eventually([&] { return threads() == before; }));
+    CAF_CHECK(eventually([&] { return threads(before).empty(); }));
     CAF_CHECK_EQUAL(x.found->all().size(), told);
   }
 }

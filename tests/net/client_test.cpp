@@ -133,6 +133,8 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
 
 struct fixture {
   fixture() : node{server.spawn(answer)} {
+    // CAF runs the functions at an actor's end in reverse order. So this one follows the port's, and monitors come first.
+    caf::actor_cast<caf::abstract_actor*>(node)->attach_functor([this] { node_ended.set_value(); });
     auto x = publish_client_port(server, node, {"127.0.0.1", 0}, limits());
     CAF_REQUIRE(x.ok());
     where = *x;
@@ -167,6 +169,7 @@ struct fixture {
     return net::state_of(server)->counters;
   }
 
+  std::promise<void> node_ended;
   network_config server_config;
   caf::actor_system server{server_config};
   network_config client_config;
@@ -292,8 +295,7 @@ CAF_TEST(when the node ends clients are told and the port is closed) {
   auto down = false;
   self->receive([&](const caf::down_msg&) { down = true; }, caf::after(patience) >> [] {});
   CAF_CHECK(down);
-  caf::scoped_actor waiting{server};
-  waiting->wait_for(node);
+  node_ended.get_future().wait();
   CAF_CHECK(!kommander::connect(client, where, std::chrono::milliseconds{500}).ok());
 }
 
