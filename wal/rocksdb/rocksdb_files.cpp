@@ -200,6 +200,11 @@ std::uint32_t crc32c(std::string_view data) noexcept {
   return ~crc;
 }
 
+/// Most of a log file may be zeros. The comparison with itself takes many bytes at once.
+bool is_zeros(std::string_view data) noexcept {
+  return data.empty() || (data.front() == 0 && data.substr(1) == data.substr(0, data.size() - 1));
+}
+
 struct fragment {
   std::uint8_t type = nothing;
   std::string_view payload;
@@ -270,7 +275,7 @@ private:
       if (!break_)
         break_ = gap{file, pending_ ? pending_->offset : offset + at};
       pending_.reset();
-      if (std::all_of(rest.begin(), rest.end(), [](char c) { return c == 0; }))
+      if (is_zeros(rest))
         return true;
       garbled_ = true;
       ++at; // the length may be damaged, so the next fragment can begin at any byte

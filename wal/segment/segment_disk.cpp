@@ -96,8 +96,8 @@ bool is_full_disk(int error) noexcept {
 }
 
 result<std::string_view> file_window::view(std::uint64_t offset, std::size_t size) {
-  constexpr std::size_t step = std::size_t{1} << 20;
   if (offset < begin_ || offset + size > begin_ + content_.size()) {
+    auto step = std::clamp(2 * content_.size(), step_min, step_max);
     if (auto error = disk_.read(*file_, offset, std::max(size, step), content_); error != 0) {
       content_.clear();
       return disk_failure(file_->path(), "read", error);

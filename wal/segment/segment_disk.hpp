@@ -69,7 +69,7 @@ failure disk_failure(const std::string& file, const std::string& action, int err
 /// True if `error` means that the disk or the quota is full.
 bool is_full_disk(int error) noexcept;
 
-/// Reads a file in order, in large steps.
+/// Reads a file in order, in steps that grow. Many files are small, and cleaning needs only a part of one.
 class file_window {
 public:
   file_window(segment_disk& disk, file_ptr file) : disk_{disk}, file_{std::move(file)} {
@@ -80,6 +80,9 @@ public:
   result<std::string_view> view(std::uint64_t offset, std::size_t size);
 
 private:
+  static constexpr std::size_t step_min = std::size_t{16} << 10;
+  static constexpr std::size_t step_max = std::size_t{1} << 20;
+
   segment_disk& disk_;
   file_ptr file_;
   std::uint64_t begin_ = 0;

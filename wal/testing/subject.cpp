@@ -148,9 +148,9 @@ void subject::expect_holds(std::uint64_t partition, const entries& expected) {
   auto name = "partition " + std::to_string(partition);
   auto found = all(partition);
   expect_equal(found.size(), expected.size(), "the number of entries of " + name);
-  for (std::size_t i = 0; i < found.size(); ++i)
-    expect(found[i] == expected[i], "an entry of " + name + " is not what was written at "
-                                      + to_string(expected[i].index) + " in term " + to_string(expected[i].term));
+  if (auto wrong = std::ranges::mismatch(found, expected).in2; wrong != expected.end())
+    expect(false, "an entry of " + name + " is not what was written at " + to_string(wrong->index) + " in term "
+                    + to_string(wrong->term));
 }
 
 void subject::expect_state(std::uint64_t partition, std::uint64_t term, std::uint64_t voted_for) {
