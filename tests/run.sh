@@ -97,6 +97,7 @@ for argument in "$@"; do
   esac
 done
 
+named=$suites
 kind=$preset
 preset=$preset$generation
 second_caf=
@@ -126,6 +127,8 @@ build "$preset" $(printf '%s\n' $suites | awk 'NR == FNR { wanted[$1]; next } $1
 
 if [ "$kind" = sanitize ]; then
   export ASAN_OPTIONS="detect_stack_use_after_return=1:check_initialization_order=1:max_allocation_size_mb=4096"
+  # Recording where each block was allocated takes a fifth of the time. A suite that is named gets the full stacks.
+  [ -n "$named" ] || ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=3"
   export UBSAN_OPTIONS="print_stacktrace=1"
 fi
 logs="$root/build/$preset/test-logs"
@@ -138,9 +141,9 @@ of_kind() {
 }
 say "Running in build/$preset"
 # shellcheck disable=SC2046  # a list of words
-run_side_by_side 15 "$(nproc)" $(of_kind "core|shared") &
+run_side_by_side 15 $(($(nproc) + 1)) $(of_kind "core|shared") & # the suites of RocksDB also wait
 # shellcheck disable=SC2046
-run_side_by_side 0 $(($(nproc) + 1)) $(of_kind real_time) &
+run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time) &
 wait
 
 passed=0
