@@ -8,7 +8,7 @@
 #include "net/link/outbox.hpp"
 #include "net/link/session.hpp"
 #include "net/log.hpp"
-#include "net/middleman/frame_sender.hpp"
+#include "net/middleman/system_module.hpp"
 
 namespace kommander::net {
 
@@ -101,7 +101,7 @@ private:
   std::shared_ptr<spdlog::logger> log_ = network_log();
   outbox outbox_;
   link_session session_;
-  frame_sender sender_{system(), settings_.access.state};
+  frame_packets packets_{system()};
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_;              ///< The peer's gateway, while a connection to it is open.
   node_id peer_;                              ///< Id of the connected peer, with the number of its disk.
@@ -244,8 +244,7 @@ void peer_link_impl::come_up() {
 /// Short interruptions are normal, for example while the nodes start one after the other.
 void peer_link_impl::go_down(const std::string& why, bool is_logged) {
   auto t = now();
-  if (phase_ == phase::up)
-    down_since_ = t;
+  down_since_ = phase_ == phase::up ? t : down_since_;
   auto lasts = t - down_since_ >= problem_time_min;
   if (!is_logged && (phase_ == phase::up || t >= next_problem_log_)) {
     log_->log(lasts ? spdlog::level::warn : spdlog::level::info, "{}: {}", describe(settings_), why);
@@ -419,9 +418,10 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   counters_.sent_bytes += next.body.size();
   spoke_ = now();
   // Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
-  if (kind != frame_kind::hello)
-    return sender_.send(remote_, connection_.get(), next);
-  cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
+  if (kind == frame_kind::hello)
+    cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
+  else if (auto connection = settings_.access.state->connections.find_node(remote_->node(), connection_.get()))
+    connection->send_packet(packets_.pack(remote_->id(), next));
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------

@@ -25,6 +25,9 @@ constexpr std::size_t kept_buffer_bytes = std::size_t{256} << 10;
 /// Maximum bytes read at once.
 constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
 
+/// Time after which the broker gets the next frame. With CAF's heartbeats, it closes connections that seem silent.
+constexpr std::chrono::milliseconds broker_silence_max{100};
+
 /// CAF uses the socket's number as handle. The next connection could then get the handle of a connection that the
 /// broker still cleans up.
 caf::io::connection_handle next_connection_handle() {
@@ -97,6 +100,8 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
             [this](const caf::node_id& peer_id) { return state_->connections.may_introduce(peer_id, this); }},
     origin_{std::move(origin)} {
   ++state_->counters.open;
+  if (limits_->content_types.contains(frame_content_type))
+    frames_.emplace(loop.system());
   if (limits_->channels)
     channel_ = limits_->channels->make(origin_.accepted ? channel_side::accepting : channel_side::dialing,
                                        origin_.expected, origin_.address);
@@ -151,7 +156,8 @@ void scribe::flush() {
   }
 }
 
-void scribe::send_packet(std::span<const char> packet) {
+void scribe::send_packet(cafx::byte_buffer whole) {
+  std::span<const char> packet = cafx::chars(whole);
   std::unique_lock guard{sending_};
   auto is_next = wire_.empty(); // otherwise, a call of `pass_wire` follows in any case
   auto may_write = is_next && !is_behind_;
@@ -207,6 +213,8 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
 
 bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& payload) {
   expects_payload_ = false;
+  if (hand_to_gateway(context, payload))
+    return !cut_;
   auto is_handshake = !peer();
   switch (filter_.take_payload(payload)) {
     case packet_verdict::cut: return reject();
@@ -231,7 +239,21 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
   return going_on;
 }
 
+/// Delivers a frame without a sender, as the broker would. Returns false if the broker must get the packet.
+bool scribe::hand_to_gateway(cafx::execution_context* context, cafx::byte_buffer& payload) {
+  if (!frames_ || heard_ - broker_heard_ >= broker_silence_max)
+    return false;
+  auto content = frames_->unpack(limits_->destination, cafx::chars(header_), cafx::chars(payload));
+  auto gateway = content ? loop_.system().registry().get(limits_->destination) : nullptr;
+  if (!gateway)
+    return false;
+  peer_scope scope{channel_ ? &channel_->peer() : nullptr};
+  cafx::enqueue(gateway, nullptr, caf::make_message(std::move(*content)), context);
+  return true;
+}
+
 bool scribe::hand_to_broker(cafx::execution_context* context) {
+  broker_heard_ = heard_;
   peer_scope scope{channel_ ? &channel_->peer() : nullptr};
   return caf::io::scribe::consume(context, staging_.data(), staging_.size()) && !cut_ && !detached();
 }

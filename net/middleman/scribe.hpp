@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kommander/detail/caf_compat.hpp"
+#include "net/middleman/frame_packets.hpp"
 #include "net/middleman/handshake_gate.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/socket_limits.hpp"
@@ -76,7 +77,7 @@ public:
   std::uint16_t port() const override;
 
   /// Sends a whole packet between those of the broker, after the handshake. May be called by any thread.
-  void send_packet(std::span<const char> packet);
+  void send_packet(cafx::byte_buffer whole);
 
   /// Closes the connection and drops unsent data. May be called by any thread, also before the broker has the
   /// connection.
@@ -104,6 +105,7 @@ private:
 
   bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
+  bool hand_to_gateway(cafx::execution_context* context, cafx::byte_buffer& payload);
   bool hand_to_broker(cafx::execution_context* context);
   bool reject();
   void close_now();
@@ -121,8 +123,9 @@ private:
   socket_limits_ptr limits_;
   socket_stream stream_;
   packet_filter filter_;
-  cafx::byte_buffer header_;  ///< Header of the packet that is being read.
-  cafx::byte_buffer staging_; ///< Bytes that the base class passes to the broker.
+  std::optional<frame_packets> frames_; ///< Set on connections between nodes.
+  cafx::byte_buffer header_;            ///< Header of the packet that is being read.
+  cafx::byte_buffer staging_;           ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
   channel_ptr channel_;            ///< Null if the connection is not protected.
   cafx::byte_buffer output_;       ///< Output of the broker since its last flush.
@@ -135,6 +138,7 @@ private:
   std::atomic<bool> cut_{false};
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;
+  clock::time_point broker_heard_ = born_;
 
   std::mutex sending_; ///< Protects the next fields, and changes of the channel.
   channel_bytes wire_; ///< Encoded bytes that neither the socket nor `stream_` has.
