@@ -120,6 +120,10 @@ constexpr setting_info table[] = {
   {MEMBER(wal_group_linger),
    {0, 1000},
    "Time for which a group commit waits for further partitions, if syncs are expensive. Below `disk_stall_timeout`."},
+  {MEMBER(wal_poll_microseconds),
+   {0, 10'000},
+   "Time for which a writer polls for the next write before it sleeps, while writes follow each other that closely. "
+   "Shortens commits, and costs up to one processor per writer. 0: it sleeps at once."},
   {MEMBER(wal_queue_entries_max), positive,
    "Maximum entries on their way to the disk, per partition. A follower refuses more until half of the queue is free."},
   {MEMBER(wal_queue_bytes_max), positive, "The same limit in bytes."},

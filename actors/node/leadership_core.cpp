@@ -11,7 +11,7 @@ std::optional<published_leader> leadership_core::remove(partition_id partition) 
   if (found == slots_.end())
     return std::nullopt;
   auto news = learn(partition, found->second, {});
-  slots_.erase(found);
+  slots_.extract(partition);
   failures_.erase(partition);
   return news;
 }

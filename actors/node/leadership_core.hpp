@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/node/indexed_map.hpp"
 #include "actors/partition/leadership.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -117,7 +118,7 @@ private:
   std::optional<wait_answer> judge_all(const waiter& waiting) const;
 
   node_id self_;
-  std::map<partition_id, slot> slots_;
+  indexed_map<slot> slots_;
   std::map<partition_id, std::string> failures_;
   std::vector<waiter> waiters_;
   std::size_t ready_ = 0; ///< Number of partitions that are restored and have a leader.

@@ -179,6 +179,7 @@ void node_impl::start_all() {
   options.detached = config.detached_wal_actors;
   options.group_partitions_max = config.wal_group_partitions_max;
   options.linger = config.wal_group_linger;
+  options.poll_time = std::chrono::microseconds{config.wal_poll_microseconds};
   options.slow_write_log = config.slow_wal_log;
   options.counters = writer_counters_;
   for (std::uint32_t i = 0; i < config.wal_writers; ++i)

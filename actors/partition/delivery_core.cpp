@@ -58,7 +58,7 @@ std::optional<delivery_batch> delivery_core::next() {
 }
 
 void delivery_core::stopped(std::vector<entry> rest) {
-  lazy_deque<item> again;
+  busy_deque<item> again;
   for (std::size_t i = 1; i < rest.size(); ++i)
     again.push_back({rest[i].index, rest[i]});
   if (outstanding_ > rest.back().index)

@@ -133,6 +133,11 @@ public:
     return waiting_.size() + distance(handled_, outstanding_);
   }
 
+  /// Releases memory if no entry waits.
+  void shrink() noexcept {
+    waiting_.shrink();
+  }
+
 private:
   struct item {
     log_index index;
@@ -146,7 +151,7 @@ private:
   }
 
   replicated_state state_;
-  lazy_deque<item> waiting_;
+  busy_deque<item> waiting_;
   std::map<log_index, entry_outcome> outcomes_;
   log_index handled_;
   log_index outstanding_; ///< Last index of the outstanding message; `handled_`: none.

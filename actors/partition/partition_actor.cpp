@@ -154,8 +154,11 @@ void partition_impl::on_messages(const peer_messages& received) {
       log_unknown_sender(message.from);
     else if (const auto* beat = std::get_if<heartbeat>(&message.body))
       note_snapshot_required(beat->snapshot_required);
-    if (core_.leader_id() == message.from && core_.current_term() == message.term)
-      freshness_.heard(message, now(), delivery_.handled(), core_.log());
+    if (core_.leader_id() == message.from && core_.current_term() == message.term) {
+      auto at = now();
+      freshness_.heard(message, at, delivery_.handled(), core_.log());
+      deliveries_.heard(message, at - delivered_at_);
+    }
   }
   stepped(received.messages.size());
 }
@@ -187,7 +190,8 @@ void partition_impl::on_tick() {
   watch_machine();
   watch_for_hang();
   report_missing();
-  if (core_.has_output() || core_.is_quiesced())
+  deliveries_.tick();
+  if (core_.has_output() || core_.is_quiesced() || may_push())
     flush(false); // entries wait at most one tick, even if the disk stalls or the mailbox is never empty
   try_quiesce();
 }

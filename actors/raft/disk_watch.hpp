@@ -71,6 +71,11 @@ public:
     return pending_.empty() ? slow_ : now - pending_.front().since;
   }
 
+  /// Releases memory if no write is in progress.
+  void shrink() noexcept {
+    pending_.shrink();
+  }
+
 private:
   struct pending {
     write_sequence write;
@@ -78,7 +83,7 @@ private:
   };
 
   duration stall_timeout_;
-  lazy_deque<pending> pending_;
+  busy_deque<pending> pending_;
   duration slow_{0};        ///< Duration of the last slow write.
   time_point slow_ended_{}; ///< End of the last slow write.
   time_point last_ended_{}; ///< End of the last write.

@@ -1,19 +1,27 @@
-/// Queue that needs no memory while it is empty. A `std::deque` always allocates more than 512 bytes, and each of many
-/// thousand idle partitions has a dozen queues. Pure.
+/// Queues that need no memory while they are unused. A `std::deque` always allocates more than 512 bytes, and each of
+/// many thousand idle partitions has a dozen queues. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <memory>
 #include <utility>
 
+#include "actors/raft/block_allocator.hpp"
+
 namespace kommander {
 
 /// Provides the used functions of `std::deque` with the same guarantees: references stay valid when the queue grows or
-/// shrinks at its ends. An empty queue releases its memory.
-template <class T>
+/// shrinks at its ends. An empty queue releases its memory, unless it `is_busy`.
+template <class T, bool is_busy = false>
 class lazy_deque {
-  using content = std::deque<T>;
+  using content = std::deque<T, block_allocator<T, T>>;
+
+  struct storage {
+    spare_blocks spare;
+    content items{block_allocator<T, T>{&spare}};
+  };
 
 public:
   using value_type = T;
@@ -25,7 +33,10 @@ public:
   lazy_deque(lazy_deque&& other) noexcept = default;
   lazy_deque& operator=(lazy_deque&& other) noexcept = default;
 
-  lazy_deque(const lazy_deque& other) : items_{other.items_ ? std::make_unique<content>(*other.items_) : nullptr} {}
+  lazy_deque(const lazy_deque& other) {
+    for (const auto& item : other)
+      push_back(item);
+  }
 
   lazy_deque& operator=(const lazy_deque& other) {
     return *this = lazy_deque{other};
@@ -34,29 +45,29 @@ public:
   ~lazy_deque() = default;
 
   [[nodiscard]] bool empty() const noexcept {
-    return !items_;
+    return !held_ || held_->items.empty();
   }
 
   [[nodiscard]] std::size_t size() const noexcept {
-    return items_ ? items_->size() : 0;
+    return held_ ? held_->items.size() : 0;
   }
 
-  // An empty queue has value-initialized iterators, which are equal.
+  // A queue without memory has value-initialized iterators, which are equal.
 
   iterator begin() noexcept {
-    return items_ ? items_->begin() : iterator{};
+    return held_ ? held_->items.begin() : iterator{};
   }
 
   iterator end() noexcept {
-    return items_ ? items_->end() : iterator{};
+    return held_ ? held_->items.end() : iterator{};
   }
 
   const_iterator begin() const noexcept {
-    return items_ ? std::as_const(*items_).begin() : const_iterator{};
+    return held_ ? std::as_const(held_->items).begin() : const_iterator{};
   }
 
   const_iterator end() const noexcept {
-    return items_ ? std::as_const(*items_).end() : const_iterator{};
+    return held_ ? std::as_const(held_->items).end() : const_iterator{};
   }
 
   reverse_iterator rbegin() noexcept {
@@ -70,68 +81,78 @@ public:
   // As in the standard library, the following functions require a queue that is not empty.
 
   T& front() {
-    return items_->front();
+    return held_->items.front();
   }
 
   const T& front() const {
-    return items_->front();
+    return held_->items.front();
   }
 
   T& back() {
-    return items_->back();
+    return held_->items.back();
   }
 
   const T& back() const {
-    return items_->back();
+    return held_->items.back();
   }
 
   T& operator[](std::size_t i) {
-    return (*items_)[i];
+    return held_->items[i];
   }
 
   const T& operator[](std::size_t i) const {
-    return (*items_)[i];
+    return held_->items[i];
   }
 
   void push_back(T item) {
-    if (!items_)
-      items_ = std::make_unique<content>();
-    items_->push_back(std::move(item));
+    if (!held_)
+      held_ = std::make_unique<storage>();
+    held_->items.push_back(std::move(item));
   }
 
   void pop_front() {
-    items_->pop_front();
+    held_->items.pop_front();
     let_go();
   }
 
   void pop_back() {
-    items_->pop_back();
+    held_->items.pop_back();
     let_go();
   }
 
   /// An empty range removes nothing.
   void erase(const_iterator first, const_iterator last) {
-    if (!items_)
+    if (!held_)
       return;
-    items_->erase(first, last);
+    held_->items.erase(first, last);
     let_go();
   }
 
   void clear() noexcept {
-    items_.reset();
+    held_.reset();
+  }
+
+  /// Releases the memory of an empty queue.
+  void shrink() noexcept {
+    if (empty())
+      clear();
   }
 
   friend bool operator==(const lazy_deque& left, const lazy_deque& right) {
-    return left.items_ && right.items_ ? *left.items_ == *right.items_ : left.items_ == right.items_;
+    return std::equal(left.begin(), left.end(), right.begin(), right.end());
   }
 
 private:
   void let_go() noexcept {
-    if (items_->empty())
-      items_.reset();
+    if constexpr (!is_busy)
+      shrink();
   }
 
-  std::unique_ptr<content> items_; ///< Null, or not empty.
+  std::unique_ptr<storage> held_; ///< May be null if the queue is empty.
 };
+
+/// Queue on the way of each entry. It keeps its memory until `shrink` or `clear`, so a steady load allocates nothing.
+template <class T>
+using busy_deque = lazy_deque<T, true>;
 
 } // namespace kommander

@@ -90,6 +90,11 @@ public:
     return inflight_bytes_;
   }
 
+  /// Releases the memory of an empty window.
+  void shrink() noexcept {
+    inflight_.shrink();
+  }
+
   // The leader sets the following fields itself.
 
   bool recently_active = false;  ///< True if the peer was heard since the last quorum check.
@@ -115,7 +120,7 @@ private:
   bool paused_ = false;
   log_index probe_last_; ///< Last entry of the present probe.
   std::size_t probe_bytes_ = 0;
-  lazy_deque<window_slot> inflight_;
+  busy_deque<window_slot> inflight_;
   std::size_t inflight_bytes_ = 0;
   std::size_t messages_max_;
   std::size_t bytes_max_;

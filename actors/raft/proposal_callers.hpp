@@ -22,6 +22,6 @@ struct waiting_proposal {
 };
 
 /// Indexes and deadlines both ascend.
-using proposal_queue = lazy_deque<waiting_proposal>;
+using proposal_queue = busy_deque<waiting_proposal>;
 
 } // namespace kommander

@@ -242,7 +242,7 @@ raft_output raft_core::take_output(bool hold_entries) {
   collect_apply();
   log_.evict(std::min(durable_, commit_));
   if (is_quiesced())
-    log_.evict(std::min(durable_, applied_), 0); // thousands of quiescent groups would otherwise keep too much memory
+    release_memory();
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
     out_.write = ++last_write_;
@@ -256,6 +256,17 @@ raft_output raft_core::take_output(bool hold_entries) {
   auto result = std::exchange(out_, raft_output{});
   out_.append = std::move(held_entries);
   return result;
+}
+
+/// Thousands of quiescent groups would otherwise keep too much memory.
+void raft_core::release_memory() {
+  log_.evict(std::min(durable_, applied_), 0);
+  log_.shrink();
+  writes_.shrink();
+  proposals_.shrink();
+  if (auto* self = std::get_if<leader>(&role_))
+    for (auto& [id, peer] : self->peers)
+      peer.shrink();
 }
 
 bool raft_core::has_output() const noexcept {
@@ -399,6 +410,8 @@ void raft_core::answer(proposal_id id, status code) {
 }
 
 void raft_core::answer_applied() {
+  if (out_.replies.empty() && !proposals_.empty() && proposals_.front().last <= applied_)
+    out_.replies.reserve(std::min<std::size_t>(proposals_.size(), distance(proposals_.front().last, applied_) + 1));
   while (!proposals_.empty() && proposals_.front().last <= applied_) {
     const auto& proposal = proposals_.front();
     // Design rule 7: success is only for the proposed entry, by index and term.

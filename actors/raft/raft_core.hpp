@@ -400,6 +400,7 @@ private:
   void append_entry(entry added);
   void cut_log(log_index from);
   void advance_commit(log_index index);
+  void release_memory();
   void collect_apply();
   void emit_apply(std::vector<entry> entries);
   void answer(proposal_id id, status code);
@@ -552,7 +553,7 @@ private:
   write_sequence state_write_;   ///< Last write with a hard state.
   log_index durable_;            ///< Last durable entry.
   log_index taken_;              ///< Last entry that the owner has taken for writing.
-  lazy_deque<pending_write> writes_;
+  busy_deque<pending_write> writes_;
   lazy_deque<held_message> held_;
 
   quarantine_state quarantine_;

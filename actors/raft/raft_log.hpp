@@ -85,6 +85,11 @@ public:
     evict(unpinned, cache_bytes_max_);
   }
 
+  /// Releases the memory of an empty cache.
+  void shrink() noexcept {
+    memory_.shrink();
+  }
+
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
     return memory_bytes_;
   }
@@ -97,7 +102,7 @@ private:
   log_position boundary_;
   log_index last_;
   std::vector<term_run> terms_; ///< Runs of (boundary, last], ascending. Neighbours have different terms.
-  lazy_deque<entry> memory_;    ///< Newest entries, contiguous up to `last_`.
+  busy_deque<entry> memory_;    ///< Newest entries, contiguous up to `last_`.
   std::size_t memory_bytes_ = 0;
   std::size_t cache_bytes_max_;
 };

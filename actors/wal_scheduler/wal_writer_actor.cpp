@@ -3,15 +3,21 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <thread>
 #include <vector>
 
 #include "actors/common/log.hpp"
+#include "actors/wal_scheduler/poll_budget.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "kommander/detail/turn.hpp"
 
 namespace kommander {
 
 namespace {
+
+time_point steady_now() {
+  return time_point{std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())};
+}
 
 /// A partition in a group write. Success is reported with its last write in the group, failure with the first.
 struct group_answer {
@@ -129,7 +135,20 @@ private:
     if (!waiting_.empty()) {
       flush_sent_ = true;
       send(this, wal_flush{});
+    } else if (options_.detached) {
+      poll();
     }
+  }
+
+  /// Waits for the next message for a short time without sleeping. Other threads get the processor first.
+  void poll() {
+    auto begun = steady_now();
+    auto end = polls_.end_of_poll(begun);
+    if (end == begun || !cafx::mailbox_is_empty(this))
+      return;
+    while (cafx::mailbox_is_empty(this) && steady_now() < end)
+      std::this_thread::yield();
+    polls_.polled(begun, steady_now());
   }
 
   /// Moves writes from the queue into the group until it is full.
@@ -205,6 +224,7 @@ private:
   std::shared_ptr<wal> log_;
   wal_writer_options options_;
   slow_operation_log slow_;
+  poll_budget polls_{options_.poll_time};
   std::deque<wal_write> waiting_;
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
   bool flush_sent_ = false;

@@ -112,6 +112,8 @@ struct wal_writer_options {
   std::size_t group_bytes_max = std::size_t{8} << 20;
   /// Time for which a group that is not full waits for more writes.
   std::chrono::milliseconds linger{0};
+  /// Maximum time for which a detached writer polls for the next write before it sleeps. 0: it sleeps at once.
+  std::chrono::microseconds poll_time{0};
   /// Duration after which a group write is logged as slow.
   std::chrono::milliseconds slow_write_log{25};
   /// May be null.

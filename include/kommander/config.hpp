@@ -118,6 +118,7 @@ struct raft_config {
   std::uint32_t wal_readers = 2;
   std::uint32_t wal_group_partitions_max = 64;
   std::chrono::milliseconds wal_group_linger{0};
+  std::uint32_t wal_poll_microseconds = 500;
   std::size_t wal_queue_entries_max = 8192;
   std::size_t wal_queue_bytes_max = std::size_t{16} << 20;
   std::size_t wal_node_queue_entries_max = 65'536;

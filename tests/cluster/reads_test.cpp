@@ -127,3 +127,25 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
     CAF_CHECK(answered >= 40);
   }
 }
+
+CAF_TEST(a follower gathers the entries of a burst until a read or a tick) {
+  for (auto reads : {true, false}) {
+    virtual_cluster cluster{with(1)};
+    cluster.start_all();
+    auto leader = cluster.leader_of(p);
+    const auto& followed = cluster.journal_of(another(leader));
+    auto begun = cluster.now();
+    for (auto n = 1; n <= 10; ++n)
+      CAF_REQUIRE(cluster.propose(leader, p, "entry " + std::to_string(n)).code == status::success);
+    cluster.scheduler.settle();
+    CAF_CHECK_LESS_OR_EQUAL(followed.size(p), 1u);
+    if (reads) {
+      CAF_CHECK(read(cluster, another(leader), read_policy::follower).code == status::success);
+      CAF_CHECK(cluster.now() == begun); // no timer was necessary
+      CAF_CHECK_EQUAL(followed.size(p), 10u);
+    } else { // the follower knows that nine entries are committed
+      cluster.network->isolate(node_id{another(leader)});
+      CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{100}));
+    }
+  }
+}

@@ -5,10 +5,10 @@
 #include "net/codec/message_codec.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/system_module.hpp"
-#include "tests/fuzz/allocation.hpp"
 #include "tests/fuzz/mutation.hpp"
 #include "tests/net/basp.hpp"
 #include "tests/net/support.hpp"
+#include "tests/support/allocation.hpp"
 
 #include <caf/test/unit_test.hpp>
 

@@ -1,4 +1,7 @@
 # The parts of a partition.
 kommander_tests(partition SOURCES stale_goal_filter_test.cpp append_batcher_test.cpp commit_meter_test.cpp
-                compaction_core_test.cpp snapshot_stream_test.cpp delivery_test.cpp LINK kommander_core)
+                compaction_core_test.cpp snapshot_stream_test.cpp delivery_test.cpp delivery_batcher_test.cpp
+                LINK kommander_core)
+kommander_tests(allocations SOURCES allocations_test.cpp ../support/allocation.cpp ../../net/codec/message_codec.cpp
+                LINK kommander_core)
 kommander_tests(awake_partitions SOURCES awake_partitions_test.cpp)

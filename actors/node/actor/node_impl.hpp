@@ -21,6 +21,7 @@
 #include "actors/coordinator/member_actor.hpp"
 #include "actors/node/forwarder_actor.hpp"
 #include "actors/node/hosting_core.hpp"
+#include "actors/node/indexed_map.hpp"
 #include "actors/node/leadership_core.hpp"
 #include "actors/node/majority_watch.hpp"
 #include "actors/node/node_log.hpp"
@@ -349,7 +350,7 @@ private:
   std::shared_ptr<const std::vector<node_id>> maintenance_ =
     std::make_shared<const std::vector<node_id>>(); ///< Members in maintenance, ascending.
   std::vector<partition_id> to_relieve_;            ///< Led partitions that do not know of this node's maintenance yet.
-  std::map<partition_id, running> partitions_;
+  indexed_map<running> partitions_;
   std::map<partition_id, partition_actor> leaving_;       ///< Removed partitions that have not ended yet.
   std::map<partition_id, drop_handler> dropped_machines_; ///< State machines of partitions whose data must be deleted.
   std::map<caf::actor_addr, partition_id> addresses_;     ///< Running and leaving partitions.

@@ -104,13 +104,18 @@ public:
     return result;
   }
 
-  lazy_deque<waiting_caller> take_all() {
+  busy_deque<waiting_caller> take_all() {
     first_ += callers_.size();
     return std::exchange(callers_, {});
   }
 
+  /// Releases memory if no caller waits.
+  void shrink() noexcept {
+    callers_.shrink();
+  }
+
 private:
-  lazy_deque<waiting_caller> callers_;
+  busy_deque<waiting_caller> callers_;
   std::uint64_t first_ = 1;
 };
 

@@ -45,7 +45,7 @@ caf::result<control_result> partition_impl::on_control(const control_proposal& r
   input.entries.push_back({ticket_clock().issue(now()), entry_kind::control, {}, request.payload});
   auto promise = make_response_promise<control_promise>();
   auto last = core_.log().last();
-  auto id = step_proposal(std::move(input), promise, queue_cost{});
+  auto id = step_proposal(std::move(input), promise, {queue_cost{}, now()});
   if (next_pending_ && core_.log().last() > last) { // the core has appended the entry
     next_pending_->id = id;
     pending_ = std::exchange(next_pending_, std::nullopt);

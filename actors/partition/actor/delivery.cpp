@@ -24,7 +24,7 @@ void partition_impl::deliver(std::vector<entry> committed) {
     take_committed(std::move(committed));
   if (!log_waits_.empty())
     serve_log_copies();
-  if (undelivered_.empty())
+  if (undelivered_.empty() || gathers_committed())
     return;
   push_committed();
   after_delivery();
@@ -48,10 +48,16 @@ void partition_impl::take_committed(std::vector<entry> committed) {
     std::ranges::move(committed, std::back_inserter(undelivered_));
 }
 
+/// Partition 0 never gathers, because other partitions wait for its map.
+bool partition_impl::gathers_committed() const noexcept {
+  auto is_awaited = core_.is_leader() || core_.waiting_reads() > 0 || core_.waiting_proposals() > 0;
+  return partition_ && deliveries_.holds(distance(core_.applied_index(), core_.commit_index()), is_awaited);
+}
+
 /// False while an export waits: it needs the library's state and the state machine's state as of the same entry.
 bool partition_impl::may_push() const noexcept {
   auto holds = export_.wants_begin() && !delivery_.is_ahead() && !core_.log().splits_proposal(settled());
-  return !undelivered_.empty() && !holds && !awaits_copy();
+  return !undelivered_.empty() && !holds && !awaits_copy() && !gathers_committed();
 }
 
 /// Adds the committed entries to the library's state, and captures this state where compaction may need it.

@@ -16,6 +16,7 @@
 #include "actors/partition/actor/callers.hpp"
 #include "actors/partition/append_batcher.hpp"
 #include "actors/partition/commit_meter.hpp"
+#include "actors/partition/delivery_batcher.hpp"
 #include "actors/partition/delivery_core.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/partition/replica_freshness.hpp"
@@ -55,7 +56,7 @@ private:
   caf::result<propose_result> on_propose(propose& request);
   caf::result<propose_batch_result> on_batch(propose_batch& request);
   void submit(propose& request, caller to);
-  proposal_id step_proposal(propose_input input, caller to, queue_cost cost);
+  proposal_id step_proposal(propose_input input, caller to, open_charge charge);
   propose_result not_proposed(propose_result result);
   caf::result<propose_result> on_decision(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision);
   caf::result<propose_result> on_checkpoint();
@@ -226,6 +227,7 @@ private:
   void deliver(std::vector<entry> committed);
   void take_committed(std::vector<entry> committed);
   void push_committed();
+  [[nodiscard]] bool gathers_committed() const noexcept;
   [[nodiscard]] bool may_push() const noexcept;
   /// Reports the handled index to the core, and sends the next entries to the state machine.
   void after_delivery();
@@ -439,6 +441,7 @@ private:
   snapshot_export export_;
   snapshot_import import_;
   append_batcher batcher_;
+  delivery_batcher deliveries_;
   caller_queue callers_;
   commit_meter meter_;
   disk_watch disk_;

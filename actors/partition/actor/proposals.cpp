@@ -80,7 +80,8 @@ void partition_impl::submit(propose& request, caller to) {
     deliver_to(to, std::move(*early));
     return;
   }
-  auto ticket = ticket_clock().issue(now());
+  auto at = now();
+  auto ticket = ticket_clock().issue(at);
   auto decide_within = static_cast<std::uint64_t>(request.decide_within.count());
   auto decide_before = decide_within == 0 ? 0 : ticket.milliseconds() + decide_within;
   auto kind = request.auto_commit ? entry_kind::command : entry_kind::prepared;
@@ -91,14 +92,14 @@ void partition_impl::submit(propose& request, caller to) {
     auto type = &payload == &request.payloads.back() ? std::move(request.type) : request.type;
     input.entries.push_back({ticket, kind, std::move(type), std::move(content), {request.client, request.sequence}});
   }
-  step_proposal(std::move(input), std::move(to), cost);
+  step_proposal(std::move(input), std::move(to), {cost, at});
 }
 
-proposal_id partition_impl::step_proposal(propose_input input, caller to, queue_cost cost) {
+proposal_id partition_impl::step_proposal(propose_input input, caller to, open_charge charge) {
   std::size_t weight = 0;
   for (const auto& proposed : input.entries)
     weight += proposed.payload.size() + 1;
-  auto id = callers_.add(std::move(to), open_charge{cost, now()});
+  auto id = callers_.add(std::move(to), charge);
   input.id = id;
   batcher_.proposed(weight);
   step(std::move(input));
@@ -120,7 +121,7 @@ caf::result<propose_result> partition_impl::on_decision(const hlc_timestamp& tic
   for (std::uint64_t i = 0; i < parts; ++i)
     input.entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, decision, i, parts})});
   auto promise = make_response_promise<propose_promise>();
-  step_proposal(std::move(input), promise, small_request);
+  step_proposal(std::move(input), promise, {small_request, now()});
   stepped();
   return promise;
 }
@@ -135,7 +136,7 @@ caf::result<propose_result> partition_impl::on_checkpoint() {
   propose_input input;
   input.entries.push_back({ticket_clock().issue(now()), entry_kind::checkpoint, {}, {}});
   auto promise = make_response_promise<propose_promise>();
-  step_proposal(std::move(input), promise, small_request);
+  step_proposal(std::move(input), promise, {small_request, now()});
   stepped();
   return promise;
 }
@@ -168,7 +169,7 @@ void partition_impl::expire_tickets() {
   log_->info("partition {}: {} manual proposals were not decided in time and are rolled back", partition_.value(),
              input.entries.size());
   expiring_ = true;
-  step_proposal(std::move(input), ticket_expiry{}, queue_cost{});
+  step_proposal(std::move(input), ticket_expiry{}, {queue_cost{}, now()});
 }
 
 pending_tickets partition_impl::list_tickets() const {

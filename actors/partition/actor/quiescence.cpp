@@ -24,6 +24,9 @@ void partition_impl::try_quiesce() {
       parts_.sleep->remove(partition_);
   } else if (may_quiesce() && !store_progress() && parts_.sleep->sleep(partition_, relied_on())) {
     quiesced_ = true;
+    callers_.shrink();
+    delivery_.shrink();
+    disk_.shrink();
     set_ticket_alarm();
   }
 }

@@ -1,4 +1,4 @@
-/// Size of allocations by a thread. Linking allocation.cpp replaces `operator new`.
+/// Size and number of the allocations by a thread. Linking allocation.cpp replaces `operator new`.
 #pragma once
 
 #include <cstddef>
@@ -9,5 +9,8 @@ namespace kommander::test {
 std::size_t largest_allocation();
 
 void reset_largest_allocation();
+
+/// Returns the number of all allocations of this thread.
+std::size_t allocation_count();
 
 } // namespace kommander::test

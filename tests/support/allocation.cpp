@@ -1,4 +1,4 @@
-#include "tests/fuzz/allocation.hpp"
+#include "tests/support/allocation.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -7,6 +7,7 @@
 namespace {
 
 thread_local std::size_t largest = 0;
+thread_local std::size_t count = 0;
 
 } // namespace
 
@@ -14,6 +15,10 @@ namespace kommander::test {
 
 std::size_t largest_allocation() {
   return largest;
+}
+
+std::size_t allocation_count() {
+  return count;
 }
 
 void reset_largest_allocation() {
@@ -24,6 +29,7 @@ void reset_largest_allocation() {
 
 void* operator new(std::size_t n) {
   largest = std::max(largest, n);
+  ++count;
   if (auto* p = std::malloc(n))
     return p;
   throw std::bad_alloc{};
@@ -31,6 +37,7 @@ void* operator new(std::size_t n) {
 
 void* operator new(std::size_t n, const std::nothrow_t&) noexcept {
   largest = std::max(largest, n);
+  ++count;
   return std::malloc(n);
 }
 
