@@ -122,8 +122,8 @@ constexpr setting_info table[] = {
    "Time for which a group commit waits for further partitions, if syncs are expensive. Below `disk_stall_timeout`."},
   {MEMBER(wal_poll_microseconds),
    {0, 10'000},
-   "Time for which a writer polls for the next write before it sleeps, while writes follow each other that closely. "
-   "Shortens commits, and costs up to one processor per writer. 0: it sleeps at once."},
+   "Maximum time for which a writer waits busily for the next write. It sleeps at once while writes come less often. "
+   "Shortens commits, but can use a whole processor per writer. Use 0 with a CPU quota or shared processors."},
   {MEMBER(wal_queue_entries_max), positive,
    "Maximum entries on their way to the disk, per partition. A follower refuses more until half of the queue is free."},
   {MEMBER(wal_queue_bytes_max), positive, "The same limit in bytes."},

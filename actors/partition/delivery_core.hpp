@@ -133,7 +133,7 @@ public:
     return waiting_.size() + distance(handled_, outstanding_);
   }
 
-  /// Releases memory if no entry waits.
+  /// Releases the unused memory of the queue.
   void shrink() noexcept {
     waiting_.shrink();
   }

@@ -84,6 +84,7 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](const wal_written& x) { on_written(x); },
     [this](const batch_tick&) {
       batcher_.turn_came();
+      deliveries_.timer_came();
       stepped(0);
     },
     [this](const partition_tick&) { on_tick(); },
@@ -190,7 +191,8 @@ void partition_impl::on_tick() {
   watch_machine();
   watch_for_hang();
   report_missing();
-  deliveries_.tick();
+  if (last_at_tick_ == last_at_tick_before_)
+    release_memory();
   if (core_.has_output() || core_.is_quiesced() || may_push())
     flush(false); // entries wait at most one tick, even if the disk stalls or the mailbox is never empty
   try_quiesce();

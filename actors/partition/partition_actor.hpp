@@ -35,6 +35,7 @@ struct leader_update {
 };
 
 /// The node returns this message. It then arrives behind the proposals that are already on their way to the partition.
+/// A follower sends it to itself as the timer of its `delivery_batcher`.
 struct batch_tick {
   partition_id partition;
 };

@@ -7,6 +7,10 @@
 #include <type_traits>
 #include <utility>
 
+#ifdef __SANITIZE_ADDRESS__
+#  include <sanitizer/asan_interface.h>
+#endif
+
 namespace kommander {
 
 /// Released blocks of one size.
@@ -20,7 +24,11 @@ public:
   spare_blocks& operator=(const spare_blocks&) = delete;
 
   ~spare_blocks() {
-    while (first_ != nullptr)
+    clear();
+  }
+
+  void clear() noexcept {
+    for (; count_ > 0; --count_)
       ::operator delete(std::exchange(first_, first_->next));
   }
 
@@ -28,14 +36,20 @@ public:
     if (first_ == nullptr)
       return ::operator new(size);
     --count_;
+#ifdef __SANITIZE_ADDRESS__
+    __asan_unpoison_memory_region(first_, size);
+#endif
     return std::exchange(first_, first_->next);
   }
 
-  void give(void* block) noexcept {
+  void give(void* block, [[maybe_unused]] std::size_t size) noexcept {
     if (count_ == count_max)
       return ::operator delete(block);
     ++count_;
     first_ = new (block) link{first_};
+#ifdef __SANITIZE_ADDRESS__ // so that it still finds references to removed items
+    __asan_poison_memory_region(first_ + 1, size - sizeof(link));
+#endif
   }
 
 private:
@@ -63,8 +77,8 @@ struct block_allocator {
     return static_cast<T*>(std::is_same_v<T, Item> ? spare->take(size) : ::operator new(size));
   }
 
-  void deallocate(T* block, std::size_t) noexcept {
-    std::is_same_v<T, Item> ? spare->give(block) : ::operator delete(block);
+  void deallocate(T* block, std::size_t count) noexcept {
+    std::is_same_v<T, Item> ? spare->give(block, count * sizeof(T)) : ::operator delete(block);
   }
 
   friend bool operator==(const block_allocator&, const block_allocator&) = default;

@@ -71,7 +71,7 @@ public:
     return pending_.empty() ? slow_ : now - pending_.front().since;
   }
 
-  /// Releases memory if no write is in progress.
+  /// Releases the unused memory of the queue.
   void shrink() noexcept {
     pending_.shrink();
   }

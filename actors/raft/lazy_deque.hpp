@@ -132,10 +132,12 @@ public:
     held_.reset();
   }
 
-  /// Releases the memory of an empty queue.
+  /// Releases the memory that no item uses.
   void shrink() noexcept {
     if (empty())
       clear();
+    else
+      held_->spare.clear();
   }
 
   friend bool operator==(const lazy_deque& left, const lazy_deque& right) {

@@ -90,7 +90,7 @@ public:
     return inflight_bytes_;
   }
 
-  /// Releases the memory of an empty window.
+  /// Releases the unused memory of the queue.
   void shrink() noexcept {
     inflight_.shrink();
   }

@@ -242,7 +242,7 @@ raft_output raft_core::take_output(bool hold_entries) {
   collect_apply();
   log_.evict(std::min(durable_, commit_));
   if (is_quiesced())
-    release_memory();
+    log_.evict(std::min(durable_, applied_), 0); // thousands of quiescent groups would otherwise keep too much memory
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
     out_.write = ++last_write_;
@@ -258,9 +258,7 @@ raft_output raft_core::take_output(bool hold_entries) {
   return result;
 }
 
-/// Thousands of quiescent groups would otherwise keep too much memory.
-void raft_core::release_memory() {
-  log_.evict(std::min(durable_, applied_), 0);
+void raft_core::shrink() noexcept {
   log_.shrink();
   writes_.shrink();
   proposals_.shrink();

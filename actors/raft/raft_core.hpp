@@ -283,6 +283,9 @@ public:
   /// votes, heartbeats, commits and answers are never held.
   raft_output take_output(bool hold_entries = false);
 
+  /// Releases the unused memory of the queues. The owner calls it when the group is idle.
+  void shrink() noexcept;
+
   /// True if `take_output` would return work.
   [[nodiscard]] bool has_output() const noexcept;
 
@@ -400,7 +403,6 @@ private:
   void append_entry(entry added);
   void cut_log(log_index from);
   void advance_commit(log_index index);
-  void release_memory();
   void collect_apply();
   void emit_apply(std::vector<entry> entries);
   void answer(proposal_id id, status code);

@@ -85,7 +85,7 @@ public:
     evict(unpinned, cache_bytes_max_);
   }
 
-  /// Releases the memory of an empty cache.
+  /// Releases the memory that no entry uses.
   void shrink() noexcept {
     memory_.shrink();
   }

@@ -14,7 +14,7 @@ class poll_budget {
 public:
   /// A poll in time earns one credit, up to this number.
   static constexpr int credits_max = 16;
-  /// Credits that a failed poll costs.
+  /// Credits that a failed poll costs, for each `limit` in its duration. Another thread may have had the processor.
   static constexpr int failure_cost = 2;
   /// Length of a pause, as a multiple of the duration of the failed poll. So an idle writer polls for 1 % of the time.
   static constexpr int pause_factor = 100;
@@ -29,10 +29,11 @@ public:
     return now < paused_until_ ? now : now + limit_;
   }
 
-  /// Notes a poll that has ended, because a message has come or its time was over.
+  /// Notes a poll that `end_of_poll` has allowed. It has ended because a message has come or its time was over.
   void polled(time_point begun, time_point now) noexcept {
     auto took = now - begun;
-    credits_ = std::clamp(credits_ + (took < limit_ ? 1 : -failure_cost), 0, credits_max);
+    credits_ =
+      std::clamp<duration::rep>(credits_ + (took < limit_ ? 1 : -failure_cost * (took / limit_)), 0, credits_max);
     if (credits_ == 0)
       paused_until_ = now + std::min(took * pause_factor, pause_max);
   }
@@ -40,7 +41,7 @@ public:
 private:
   duration limit_;
   time_point paused_until_{};
-  int credits_ = 0;
+  duration::rep credits_ = 0;
 };
 
 } // namespace kommander

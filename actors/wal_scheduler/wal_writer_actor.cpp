@@ -42,11 +42,9 @@ public:
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
-      [this](wal_write& x) { gather(std::move(x)); },
-      [this](wal_compact& x) { compact(x); },
-      [this](const wal_drop& x) { drop(x); },
-      [this](const wal_set_metadata& x) { set_metadata(x); },
-      [this](wal_flush) { flush(); },
+      [this](wal_write& x) { gather(std::move(x)); }, [this](wal_compact& x) { compact(x); },
+      [this](const wal_drop& x) { drop(x); },         [this](const wal_set_metadata& x) { set_metadata(x); },
+      [this](wal_flush) { flush_and_poll(); },
     };
   }
 
@@ -67,7 +65,7 @@ private:
       if (!std::exchange(lingers_, true))
         delayed_send(this, options_.linger, wal_flush{});
     } else if (!flush_sent_ && cafx::mailbox_is_empty(this)) {
-      flush();
+      flush_and_poll();
     }
   }
 
@@ -135,16 +133,15 @@ private:
     if (!waiting_.empty()) {
       flush_sent_ = true;
       send(this, wal_flush{});
-    } else if (options_.detached) {
-      poll();
     }
   }
 
-  /// Waits for the next message for a short time without sleeping. Other threads get the processor first.
-  void poll() {
+  /// Writes a group, and waits for the next message for a short time without sleeping. Other threads get the processor first.
+  void flush_and_poll() {
+    flush();
     auto begun = steady_now();
     auto end = polls_.end_of_poll(begun);
-    if (end == begun || !cafx::mailbox_is_empty(this))
+    if (!options_.detached || end == begun || !cafx::mailbox_is_empty(this))
       return;
     while (cafx::mailbox_is_empty(this) && steady_now() < end)
       std::this_thread::yield();

@@ -20,7 +20,7 @@ namespace kommander::net {
 /// Interface that CAF reports to nodes that connect to a Raft port. Another interface means a wrong port.
 std::set<std::string> gateway_interface();
 
-/// Returns the authenticated peer that has sent the bytes which this thread passes to CAF's broker now. Null: the
+/// Returns the authenticated peer that has sent the bytes which this thread delivers now. Null: the
 /// connection is not protected, or there is none. The thread that reads a message also calls its receiver
 /// (`middleman.workers` is 0), so the receiver can use it.
 const channel_peer* current_peer() noexcept;

@@ -128,7 +128,7 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
   }
 }
 
-CAF_TEST(a follower gathers the entries of a burst until a read or a tick) {
+CAF_TEST(a follower gathers the entries of a burst until a read or for ten milliseconds) {
   for (auto reads : {true, false}) {
     virtual_cluster cluster{with(1)};
     cluster.start_all();
@@ -145,7 +145,7 @@ CAF_TEST(a follower gathers the entries of a burst until a read or a tick) {
       CAF_CHECK_EQUAL(followed.size(p), 10u);
     } else { // the follower knows that nine entries are committed
       cluster.network->isolate(node_id{another(leader)});
-      CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{100}));
+      CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{10}));
     }
   }
 }

@@ -87,7 +87,6 @@ CAF_TEST(a busy queue allocates again only after it has shrunk) {
     auto before = test::allocation_count();
     for (auto i = 0; i < 100; ++i)
       queue.push_back({});
-    queue.shrink(); // has no effect, because the queue is not empty
     while (!queue.empty())
       queue.pop_front();
     return test::allocation_count() - before;

@@ -34,13 +34,16 @@ CAF_TEST(entries do not wait if they are many or a caller needs them) {
   CAF_CHECK(!gathering().holds(1, true));
 }
 
-CAF_TEST(a message without entries or a tick ends the wait) {
+CAF_TEST(a message without entries or the timer ends the wait) {
   for (const auto& body : {raft_message_body{heartbeat{}}, {append_request{}}, {snapshot_chunk{}}}) {
     auto batcher = gathering();
     batcher.heard(of_leader(body), duration{0});
     CAF_CHECK(!batcher.holds(1, false));
   }
   auto batcher = gathering();
-  batcher.tick();
+  CAF_CHECK(batcher.ask_for_timer());
+  CAF_CHECK(!batcher.ask_for_timer());
+  batcher.timer_came();
   CAF_CHECK(!batcher.holds(1, false));
+  CAF_CHECK(batcher.ask_for_timer());
 }

@@ -46,6 +46,8 @@ CAF_TEST(a writer without a poll time never polls) {
 
 CAF_TEST(a writer that has lost the processor in a poll pauses for longer but not without end) {
   poll_budget budget{500us};
+  for (auto i = 0; i < poll_budget::credits_max; ++i)
+    budget.polled(time_point{}, time_point{});
   budget.polled(time_point{0ms}, time_point{4ms});
   CAF_CHECK(budget.end_of_poll(time_point{400ms}) == time_point{400ms});
   CAF_CHECK(budget.end_of_poll(time_point{404ms}) > time_point{404ms});

@@ -109,7 +109,7 @@ public:
     return std::exchange(callers_, {});
   }
 
-  /// Releases memory if no caller waits.
+  /// Releases the unused memory of the queue.
   void shrink() noexcept {
     callers_.shrink();
   }

@@ -24,8 +24,13 @@ void partition_impl::deliver(std::vector<entry> committed) {
     take_committed(std::move(committed));
   if (!log_waits_.empty())
     serve_log_copies();
-  if (undelivered_.empty() || gathers_committed())
+  if (undelivered_.empty())
     return;
+  if (gathers_committed()) {
+    if (deliveries_.ask_for_timer())
+      delayed_send(this, delivery_batcher::wait_max, batch_tick{partition_});
+    return;
+  }
   push_committed();
   after_delivery();
 }

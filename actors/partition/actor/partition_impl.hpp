@@ -158,6 +158,7 @@ private:
 
   void unquiesce();
   void try_quiesce();
+  void release_memory();
   [[nodiscard]] bool may_quiesce();
   [[nodiscard]] std::vector<node_id> relied_on() const;
   [[nodiscard]] std::uint64_t next_ticket_end() const;

@@ -24,11 +24,17 @@ void partition_impl::try_quiesce() {
       parts_.sleep->remove(partition_);
   } else if (may_quiesce() && !store_progress() && parts_.sleep->sleep(partition_, relied_on())) {
     quiesced_ = true;
-    callers_.shrink();
-    delivery_.shrink();
-    disk_.shrink();
+    release_memory();
     set_ticket_alarm();
   }
+}
+
+/// Queues keep their memory only while entries arrive.
+void partition_impl::release_memory() {
+  core_.shrink();
+  callers_.shrink();
+  delivery_.shrink();
+  disk_.shrink();
 }
 
 bool partition_impl::may_quiesce() {

@@ -1,6 +1,7 @@
 // Fuzz target: bodies of Raft messages, frames, and packets of CAF's protocol. The first byte selects one.
 #include "net/codec/frame.hpp"
 #include "net/codec/message_codec.hpp"
+#include "net/middleman/frame_packets.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "tests/fuzz/targets/check.hpp"
 
@@ -26,6 +27,7 @@ struct world {
   fuzz_config config;
   caf::actor_system system{config};
   socket_limits_ptr limits = make_limits();
+  frame_packets frames{system};
   packet_filter greeted{system, limits, true, {}};
 
   static socket_limits_ptr make_limits() {
@@ -87,13 +89,16 @@ void try_packets(packet_filter filter, std::string_view input, world& in) {
       return;
     demand(filter.payload_bytes() <= std::max(in.limits->payload_bytes_max, introduction_bytes_max),
            "lengths have a limit");
+    auto header = input.substr(0, packet_header_bytes);
     input.remove_prefix(packet_header_bytes);
     if (input.size() < filter.payload_bytes())
       return;
     cafx::byte_buffer payload;
     cafx::append(payload, input.substr(0, filter.payload_bytes()));
     input.remove_prefix(payload.size());
+    auto unpacked = in.frames.unpack(gateway, header, cafx::chars(payload));
     auto verdict = payload.empty() ? packet_verdict::drop : filter.take_payload(payload);
+    demand(!unpacked || verdict == packet_verdict::pass, "a connection unpacks only what the filter passes");
     if (verdict == packet_verdict::cut)
       return;
     if (verdict == packet_verdict::pass && type == caf::io::basp::message_type::direct_message)
