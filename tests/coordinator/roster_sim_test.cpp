@@ -1,7 +1,6 @@
 /// All groups reach the members of the roster or of their placement, with any faults of nodes and messages. Another
 /// range of seeds: KOMMANDER_ROSTER_SEEDS="1000 5000" (first seed and number of seeds).
 #include "tests/coordinator/model_roster.hpp"
-#include "tests/support/dose.hpp"
 
 #define CAF_SUITE roster_sim
 #include <caf/test/unit_test.hpp>
@@ -12,7 +11,7 @@
 using namespace kommander::test;
 
 CAF_TEST(all groups reach the members of the roster or of their placement) {
-  std::uint64_t first = 1, count = kommander::test::dose(200);
+  std::uint64_t first = 1, count = 200;
   if (const auto* wish = std::getenv("KOMMANDER_ROSTER_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;

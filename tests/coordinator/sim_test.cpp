@@ -1,7 +1,6 @@
 /// Operations end, and no write is lost or applied twice, with any faults of nodes and messages. Another range of
 /// seeds: KOMMANDER_COORDINATOR_SEEDS="1000 5000" (first seed and number of seeds).
 #include "tests/coordinator/model_cluster.hpp"
-#include "tests/support/dose.hpp"
 
 #define CAF_SUITE coordinator_sim
 #include <caf/test/unit_test.hpp>
@@ -12,7 +11,7 @@
 using namespace kommander::test;
 
 CAF_TEST(each operation ends and each write is in one partition) {
-  std::uint64_t first = 1, count = kommander::test::dose(300);
+  std::uint64_t first = 1, count = 300;
   if (const auto* wish = std::getenv("KOMMANDER_COORDINATOR_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;

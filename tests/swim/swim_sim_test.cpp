@@ -92,7 +92,7 @@ CAF_TEST(a dead node is suspected within two intervals and a timeout and then de
   std::puts("nodes  worst of seeds: first suspected, by all, dead to all (s)");
   for (auto n : sizes) {
     figures worst;
-    for (std::uint64_t seed = 1; seed <= dose(n > 100 ? 5u : n > 30 ? 10u : 40u); ++seed) {
+    for (std::uint64_t seed = 1; seed <= (n > 100 ? 5u : n > 30 ? 10u : 40u); ++seed) {
       swim_world world{cluster_of(n, seed)};
       world.run_for(seconds{8} + milliseconds{world.random().below(2000)});
       keep_worst(worst, kill_one(world));
@@ -112,7 +112,7 @@ CAF_TEST(the loss of every tenth packet causes no death) {
   const std::pair<std::size_t, std::uint64_t> plan[] = {{2, 40}, {3, 60}, {5, 40}, {10, 20}, {30, 8}, {100, 1}};
   for (auto [n, seeds] : plan) {
     std::size_t suspicions = 0, deaths = 0;
-    for (std::uint64_t seed = 1; seed <= dose(seeds); ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
       auto options = cluster_of(n, seed);
       options.loss_percent = 10;
       swim_world world{options};
@@ -120,15 +120,15 @@ CAF_TEST(the loss of every tenth packet causes no death) {
       suspicions += world.wrong(liveness::suspect);
       deaths += world.wrong(liveness::dead);
     }
-    std::printf("%5zu %5zu %12.2f %6zu\n", n, static_cast<std::size_t>(dose(seeds)),
-                static_cast<double>(suspicions) * 6 / static_cast<double>(dose(seeds) * n), deaths);
+    std::printf("%5zu %5zu %12.2f %6zu\n", n, static_cast<std::size_t>(seeds),
+                static_cast<double>(suspicions) * 6 / static_cast<double>(seeds * n), deaths);
     CAF_CHECK_EQUAL(deaths, 0u);
   }
 }
 
 CAF_TEST(dead nodes are found with a loss of every tenth packet) {
   for (std::size_t n : {3, 10, 100})
-    for (std::uint64_t seed = 1; seed <= dose(10); ++seed) {
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
       auto options = cluster_of(n, seed);
       options.loss_percent = 10;
       swim_world world{options};
@@ -140,7 +140,7 @@ CAF_TEST(dead nodes are found with a loss of every tenth packet) {
 }
 
 CAF_TEST(several nodes that die at once are found) {
-  for (std::uint64_t seed = 1; seed <= dose(10); ++seed) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     swim_world world{cluster_of(20, seed)};
     world.run_for(seconds{10});
     for (std::size_t i = 4; i <= 10; ++i) // neighbours, which watch each other

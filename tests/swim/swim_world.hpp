@@ -16,12 +16,10 @@
 
 #include "actors/swim/swim_core.hpp"
 #include "actors/swim/swim_random.hpp"
-#include "tests/support/dose.hpp"
 
 namespace swim_test {
 
 using namespace kommander;
-using kommander::test::dose;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
