@@ -408,8 +408,6 @@ void raft_core::answer(proposal_id id, status code) {
 }
 
 void raft_core::answer_applied() {
-  if (out_.replies.empty() && !proposals_.empty() && proposals_.front().last <= applied_)
-    out_.replies.reserve(std::min<std::size_t>(proposals_.size(), distance(proposals_.front().last, applied_) + 1));
   while (!proposals_.empty() && proposals_.front().last <= applied_) {
     const auto& proposal = proposals_.front();
     // Design rule 7: success is only for the proposed entry, by index and term.

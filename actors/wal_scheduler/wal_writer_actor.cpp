@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/common/log.hpp"
+#include "actors/common/times.hpp"
 #include "actors/wal_scheduler/poll_budget.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "kommander/detail/turn.hpp"
@@ -14,10 +15,6 @@
 namespace kommander {
 
 namespace {
-
-time_point steady_now() {
-  return time_point{std::chrono::duration_cast<duration>(std::chrono::steady_clock::now().time_since_epoch())};
-}
 
 /// A partition in a group write. Success is reported with its last write in the group, failure with the first.
 struct group_answer {
@@ -42,8 +39,10 @@ public:
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
-      [this](wal_write& x) { gather(std::move(x)); }, [this](wal_compact& x) { compact(x); },
-      [this](const wal_drop& x) { drop(x); },         [this](const wal_set_metadata& x) { set_metadata(x); },
+      [this](wal_write& request) { gather(std::move(request)); },
+      [this](wal_compact& request) { compact(request); },
+      [this](const wal_drop& request) { drop(request); },
+      [this](const wal_set_metadata& request) { set_metadata(request); },
       [this](wal_flush) { flush_and_poll(); },
     };
   }
@@ -139,6 +138,7 @@ private:
   /// Writes a group, and waits for the next message for a short time without sleeping. Other threads get the processor first.
   void flush_and_poll() {
     flush();
+    auto steady_now = [] { return local_time(std::chrono::steady_clock::now()); };
     auto begun = steady_now();
     auto end = polls_.end_of_poll(begun);
     if (!options_.detached || end == begun || !cafx::mailbox_is_empty(this))

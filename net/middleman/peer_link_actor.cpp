@@ -2,7 +2,6 @@
 
 #include <random>
 #include <set>
-#include <string>
 
 #include "kommander/detail/turn.hpp"
 #include "net/link/outbox.hpp"
@@ -244,7 +243,8 @@ void peer_link_impl::come_up() {
 /// Short interruptions are normal, for example while the nodes start one after the other.
 void peer_link_impl::go_down(const std::string& why, bool is_logged) {
   auto t = now();
-  down_since_ = phase_ == phase::up ? t : down_since_;
+  if (phase_ == phase::up)
+    down_since_ = t;
   auto lasts = t - down_since_ >= problem_time_min;
   if (!is_logged && (phase_ == phase::up || t >= next_problem_log_)) {
     log_->log(lasts ? spdlog::level::warn : spdlog::level::info, "{}: {}", describe(settings_), why);
@@ -419,8 +419,8 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   spoke_ = now();
   // Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
   if (kind == frame_kind::hello)
-    cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
-  else if (auto connection = settings_.access.state->connections.find_node(remote_->node(), connection_.get()))
+    return cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
+  if (auto connection = settings_.access.state->connections.find_node(remote_->node(), connection_.get()))
     connection->send_packet(packets_.pack(remote_->id(), next));
 }
 

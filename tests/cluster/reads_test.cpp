@@ -129,7 +129,8 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
 }
 
 CAF_TEST(a follower gathers the entries of a burst until a read or for ten milliseconds) {
-  for (auto reads : {true, false}) {
+  enum class ending { read, unanswered_read, timer };
+  for (auto end : {ending::read, ending::unanswered_read, ending::timer}) {
     virtual_cluster cluster{with(1)};
     cluster.start_all();
     auto leader = cluster.leader_of(p);
@@ -139,10 +140,15 @@ CAF_TEST(a follower gathers the entries of a burst until a read or for ten milli
       CAF_REQUIRE(cluster.propose(leader, p, "entry " + std::to_string(n)).code == status::success);
     cluster.scheduler.settle();
     CAF_CHECK_LESS_OR_EQUAL(followed.size(p), 1u);
-    if (reads) {
+    if (end == ending::read) {
       CAF_CHECK(read(cluster, another(leader), read_policy::follower).code == status::success);
       CAF_CHECK(cluster.now() == begun); // no timer was necessary
       CAF_CHECK_EQUAL(followed.size(p), 10u);
+    } else if (end == ending::unanswered_read) {
+      cluster.network->isolate(node_id{another(leader)}); // the leader's answer would end the wait as well
+      read_later(cluster, another(leader), read_policy::follower);
+      cluster.scheduler.settle();
+      CAF_CHECK_EQUAL(followed.size(p), 9u);
     } else { // the follower knows that nine entries are committed
       cluster.network->isolate(node_id{another(leader)});
       CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{10}));
