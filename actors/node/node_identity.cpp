@@ -58,6 +58,11 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
       if (is_same_node(member.id, peer.node) && !may_be_equal(member.address, address))
         return "it listens at " + to_string(address) + ", but the list of first members has its name at "
                + to_string(member.address) + ": start all first members with the same list";
+  auto has_its_name = [&](const auto& known) { return is_same_node(known.first, peer.node); };
+  if (peer.cluster == 0 && own_.cluster != 0 && map == nullptr && !starts_.contains(peer.node)
+      && std::ranges::any_of(starts_, has_its_name))
+    return "its name was in use with another disk, and this node has not restored its roster yet: "
+           "it must wait until a majority of the members runs";
   if (peer.start == 0 || peer.start_values.empty())
     return {};
   auto found = starts_.find(peer.node);

@@ -13,7 +13,8 @@
 ///
 /// A node with another disk may take the place of a member with its name only at the member's address. Elsewhere, the
 /// name is a mistake in its settings, and its connection would keep the member out. For the same reason, first members
-/// accept each other only at the addresses in their settings.
+/// accept each other only at the addresses in their settings. A starting node lacks the members' addresses until it has
+/// restored its roster. Until then, it refuses an empty disk with the name of a known one.
 #pragma once
 
 #include <functional>

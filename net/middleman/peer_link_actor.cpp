@@ -3,7 +3,9 @@
 #include <random>
 #include <set>
 
+#include "actors/common/times.hpp"
 #include "kommander/detail/turn.hpp"
+#include "net/link/connected_peer.hpp"
 #include "net/link/outbox.hpp"
 #include "net/link/session.hpp"
 #include "net/log.hpp"
@@ -73,9 +75,7 @@ private:
   [[nodiscard]] node_card own_card() const;
   bool is_accepted(const frame& received, std::string& why);
   [[nodiscard]] std::string refusal_of(const frame& received, const std::string& why) const;
-  [[nodiscard]] std::uint64_t start_from_same_disk(const frame& received) const;
-  bool is_successor(const frame& received);
-  void refuse_namesake(const frame& received, const caf::strong_actor_ptr& remote);
+  bool yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote);
   void learn_address(const frame& received);
   void hang_up();
 
@@ -102,11 +102,9 @@ private:
   link_session session_;
   frame_packets packets_{system()};
   phase phase_ = phase::down;
-  caf::strong_actor_ptr remote_;              ///< The peer's gateway, while a connection to it is open.
-  node_id peer_;                              ///< Id of the connected peer, with the number of its disk.
-  std::uint64_t peer_start_ = 0;              ///< Number of the connected peer's start.
-  std::optional<time_point> contended_since_; ///< First refusal of a namesake since the peer last renewed its record.
-  scribe_handle connection_;                  ///< Set on the dialing side only.
+  caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
+  connected_peer peer_;
+  scribe_handle connection_; ///< Set on the dialing side only.
   std::minstd_rand random_{std::random_device{}()};
   std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
   milliseconds pause_;
@@ -233,7 +231,6 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
 
 void peer_link_impl::come_up() {
   phase_ = phase::up;
-  contended_since_.reset();
   pause_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
   next_problem_log_ = {};
@@ -307,17 +304,19 @@ bool peer_link_impl::is_accepted(const frame& received, std::string& why) {
   }
   auto& card = content->card;
   card.node = card.node ? card.node : settings_.peer.id;
+  const auto& address = received.kind == frame_kind::welcome ? settings_.peer.address : content->address;
   if (!is_same_node(card.node, settings_.peer.id))
     why = "its card names " + node_label(card.node);
   else if (settings_.context.objection)
-    why = settings_.context.objection(card,
-                                      received.kind == frame_kind::welcome ? settings_.peer.address : content->address);
+    why = settings_.context.objection(card, address);
   if (!why.empty())
     return false;
-  peer_ = card.node;
-  peer_start_ = card.start;
+  if (phase_ == phase::up && received.kind == frame_kind::welcome)
+    peer_.renewed(card);
+  else
+    peer_.connected(card, address);
   outbox_.set_format(std::min(card.format, format_max()));
-  session_.carries(peer_, own_card().node);
+  session_.carries(card.node, own_card().node);
   return true;
 }
 
@@ -327,19 +326,6 @@ std::string peer_link_impl::refusal_of(const frame& received, const std::string&
   auto is_elsewhere = received.kind == frame_kind::hello && content && content->address != settings_.peer.address;
   return (is_elsewhere ? "refused a process at " + to_string(content->address) : std::string{"refused"}) + ", because "
          + why;
-}
-
-/// Returns the number of the sender's start if it has the disk of the connected process, or a copy. Otherwise 0.
-std::uint64_t peer_link_impl::start_from_same_disk(const frame& received) const {
-  auto content = decode_introduction(received.body);
-  return content && content->card.node == peer_ ? content->card.start : 0;
-}
-
-/// True if the connected process has probably lost its disk to this one: it would have renewed the record of its start.
-bool peer_link_impl::is_successor(const frame& received) {
-  contended_since_ = contended_since_.value_or(now());
-  return start_from_same_disk(received) > peer_start_
-         && now() - *contended_since_ >= settings_.context.renewal_time_max;
 }
 
 /// Stores the address that the peer has sent in its hello or welcome.
@@ -381,7 +367,7 @@ void peer_link_impl::on_send(link_send& batch) {
     return;
   }
   for (auto& message : batch.messages)
-    if (message.to == peer_ || message.to == settings_.peer.id)
+    if (message.to == peer_.id() || message.to == settings_.peer.id)
       outbox_.push(std::move(message));
     else // for another disk of this node
       ++counters_.dropped_messages;
@@ -465,30 +451,36 @@ void peer_link_impl::on_new_card(const frame& received) {
     report_refusal(refusal_of(received, why));
     return go_down("refused", true);
   }
-  contended_since_.reset();
   log_->debug("{}: it has renewed the record of its start", describe(settings_));
   take(received);
 }
 
-/// Two processes use the id of this peer. The connected one stays.
-void peer_link_impl::refuse_namesake(const frame& received, const caf::strong_actor_ptr& remote) {
+/// Two processes use the id of this peer. Usually the connected one stays, and the other one gets a refusal.
+bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote) {
+  auto content = decode_introduction(received.body);
+  auto card = content ? content->card : node_card{};
+  if (auto why = peer_.reason_to_yield(card, settings_.context, local_time(now())); !why.empty()) {
+    go_down(why);
+    return true;
+  }
   ++counters_.frames_refused;
-  auto start = start_from_same_disk(received);
-  if (std::string why; start != 0 && start < peer_start_ && !is_accepted(received, why))
-    return answer_refusal(remote, received.epoch, std::move(why));
-  auto remedy = start > peer_start_ ? " with the same disk: end it, or wait until it counts as lost"
-                                    : ": give each node a name of its own";
-  answer_refusal(remote, received.epoch, describe(settings_) + " is in use by another process" + remedy);
+  auto start = peer_.start_from_same_disk(card);
+  std::string why;
+  if (start != 0 && start < peer_.start() && settings_.context.objection)
+    why = settings_.context.objection(card, content->address);
+  auto remedy = start > peer_.start() ? " with the same disk: end it, or wait until it counts as lost"
+                                      : ": give each node a name of its own";
+  answer_refusal(remote, received.epoch,
+                 why.empty() ? describe(settings_) + " is in use by another process" + remedy : why);
+  return false;
 }
 
 /// Replaces the previous connection by a new one from the peer.
 void peer_link_impl::on_hello(const frame& received) {
   auto remote = current_sender();
-  if (phase_ == phase::up && remote && remote->node() != remote_->node() && now() - heard_ < takeover_timeout) {
-    if (!is_successor(received))
-      return refuse_namesake(received, remote);
-    go_down("it has not renewed the record of its start, and another process has its disk");
-  }
+  auto is_namesake = phase_ == phase::up && remote && remote->node() != remote_->node();
+  if (is_namesake && now() - heard_ < takeover_timeout && !yields_to_namesake(received, remote))
+    return;
   auto has_begun = phase_ == phase::greeting || phase_ == phase::up;
   auto goes_first = settings_.dials && settings_.context.self.id < settings_.peer.id;
   if ((has_begun && goes_first) || !remote || received.sequence != 1
@@ -542,7 +534,7 @@ void peer_link_impl::take(const frame& received) {
   counters_.received_bytes += received.body.size();
   heard_ = now();
   if (!messages.empty())
-    settings_.context.deliver(peer_, std::move(messages));
+    settings_.context.deliver(peer_.id(), std::move(messages));
   if (!outbox_.empty())
     flush(); // the frame may have acknowledged enough bytes
   if (session_.ack_is_urgent())

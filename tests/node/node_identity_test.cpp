@@ -176,6 +176,19 @@ CAF_TEST(a name in use by a member is refused at another address and accepted at
   CAF_CHECK_EQUAL(self.objection(other_disk, second_address, &map), "");
 }
 
+CAF_TEST(an empty disk with a known name waits until the roster is restored) {
+  auto self = first_node();
+  auto known = card(1);
+  known.cluster = 0; // a first member that has not heard of the founding yet
+  CAF_CHECK_EQUAL(self.objection(known, second_address, nullptr), "");
+  auto empty = known;
+  empty.node = id(2, 2);
+  CAF_CHECK(says(self.objection(empty, second_address, nullptr), "has not restored its roster"));
+  const auto map = two_members();
+  CAF_CHECK_EQUAL(self.objection(empty, second_address, &map), "");
+  CAF_CHECK_EQUAL(self.objection(known, second_address, nullptr), "");
+}
+
 CAF_TEST(a member that moves with its disk is accepted) {
   auto self = first_node();
   const auto map = two_members();

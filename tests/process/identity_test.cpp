@@ -57,6 +57,25 @@ CAF_TEST(an empty server with the name of a running one is refused and learns wh
   });
 }
 
+CAF_TEST(an empty server with the name of a member does not keep it out after a crash of all servers) {
+  with_cluster({.partitions = 1}, [](cluster& servers, client& user) {
+    outsider twin{servers, 0, cluster::name_of(0)};
+    twin.start({member_of(servers, 1), member_of(servers, 2)});
+    CAF_CHECK(eventually([&] { return twin.says("in use"); }));
+    for (std::size_t i = 0; i < servers.size(); ++i)
+      servers.kill(i);
+    auto before = servers.output_of(2).size();
+    servers.start(2); // without a majority, it does not restore its roster
+    auto has_met_twin = [&] {
+      return servers.output_of(2).find(to_string(twin.address()), before) != std::string::npos;
+    };
+    CAF_CHECK(eventually(has_met_twin));
+    servers.start(0);
+    user.await_ready(0);
+    CAF_CHECK(!twin.has_data());
+  });
+}
+
 CAF_TEST(two clusters with the same settings do not mix if one names an address of the other) {
   with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
     outsider alone{servers, 0, "alone"};

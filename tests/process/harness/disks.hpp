@@ -57,6 +57,10 @@ public:
     return output_ + "-wal";
   }
 
+  [[nodiscard]] const kommander::endpoint& address() const {
+    return where_;
+  }
+
   /// Returns its name and address, as the list of first members has it.
   [[nodiscard]] std::string member() const {
     return name_ + "@" + to_string(where_);
