@@ -113,8 +113,7 @@ std::vector<rumour> member_list::expire(const swim_time& now) {
 }
 
 rumour member_list::belief(node_id id) const {
-  const auto& member = members_.at(id);
-  return {id, member.state, member.incarnation, member.state == liveness::alive ? node_id{} : member.accuser};
+  return members_.at(id).belief(id);
 }
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
@@ -152,6 +151,7 @@ node_id member_list::next_accused() {
 
 liveness_view member_list::view() const {
   liveness_view result{version_, {}};
+  result.nodes.reserve(members_.size());
   for (const auto& [id, member] : members_)
     result.nodes.push_back({id, member.state, member.incarnation, member.since});
   return result;

@@ -20,6 +20,11 @@ struct swim_member {
   node_id accuser;                ///< First node that suspected the member. 0 if it is alive.
   time_point told{};              ///< Last separate notice to the member that it is not believed to be alive.
   time_point offered{};           ///< Last transfer of the roster to the member.
+
+  /// Returns this state as a rumour about `id`.
+  [[nodiscard]] rumour belief(node_id id) const noexcept {
+    return {id, state, incarnation, state == liveness::alive ? node_id{} : accuser};
+  }
 };
 
 /// Time of a change of beliefs.

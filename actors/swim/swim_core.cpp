@@ -32,7 +32,8 @@ swim_core::swim_core(const swim_options& options)
     health_{options.health_score_max},
     incarnation_{std::clamp<std::uint64_t>(options.incarnation, 1, incarnation_max)},
     time_{options.now, {}},
-    members_{options.self} {
+    members_{options.self},
+    times_{times()} {
   // A random begin, because nodes that start together must not ping together.
   auto interval = static_cast<std::size_t>(duration{options_.ping_interval}.count());
   next_turn_ = next_sync_ = time_point{duration{static_cast<duration::rep>(random_.below(interval))}};
@@ -47,6 +48,7 @@ void swim_core::set_members(const std::vector<node_id>& members, time_point now)
     std::erase_if(probes_, [id](const probe& x) { return x.target == id; });
     std::erase_if(relays_, [id](const relay& x) { return x.target == id || x.asker == id; });
   }
+  times_ = times();
 }
 
 bool swim_core::set_roster(std::uint64_t version, bytes content) {
@@ -150,7 +152,7 @@ void swim_core::hear_of_self(const rumour& heard) {
 }
 
 void swim_core::believe(const rumour& heard) {
-  if (members_.merge(heard, times(), time_) != merge_outcome::changed)
+  if (members_.merge(heard, times_, time_) != merge_outcome::changed)
     return;
   auto belief = members_.belief(heard.subject);
   if (belief.state == liveness::suspect && heard.accuser)
@@ -236,12 +238,13 @@ swim_message swim_core::state_for(node_id to, swim_kind kind) {
   auto message = message_for(to, kind);
   const auto& all = members_.all();
   auto count = std::min(all.size(), std::max<std::size_t>(options_.state_bytes_max / rumour_bytes_max, 1));
+  message.rumours.reserve(message.rumours.size() + count);
   auto at = all.upper_bound(sync_from_);
   for (std::size_t i = 0; i < count; ++i, ++at) {
     if (at == all.end())
       at = all.begin();
     sync_from_ = at->first;
-    message.rumours.push_back(members_.belief(sync_from_));
+    message.rumours.push_back(at->second.belief(sync_from_));
   }
   return message;
 }

@@ -66,6 +66,7 @@ void fields(Codec& codec, swim_message& message) {
 
 bytes encode(const swim_message& message) {
   std::string body;
+  body.reserve((message.rumours.size() + 1) * rumour_bytes_max);
   byte_writer{body}.formatted(message);
   return bytes{std::move(body)};
 }
