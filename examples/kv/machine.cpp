@@ -45,6 +45,7 @@ public:
     rocksdb::Options options;
     options.create_if_missing = true;
     options.manual_wal_flush = true; // only `sync` writes the log of RocksDB
+    options.allow_fallocate = false; // RocksDB would reserve 70 MiB for each log file
     rocksdb::DB* opened = nullptr;
     require(rocksdb::DB::Open(options, folder, &opened));
     db_.reset(opened);

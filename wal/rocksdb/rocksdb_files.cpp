@@ -157,7 +157,7 @@ namespace {
 constexpr std::size_t block_bytes = 32768;
 constexpr std::size_t header_bytes = 7;
 constexpr std::size_t batch_header_bytes = 12;
-constexpr std::size_t read_blocks = 32;
+constexpr std::size_t read_blocks = 2;
 
 enum fragment_type : std::uint8_t { nothing = 0, full = 1, first = 2, middle = 3, last = 4 };
 

@@ -81,6 +81,7 @@ void tune(rocksdb::Options& tuned, const rocksdb_wal_options& options) {
   tuned.max_bytes_for_level_base = std::uint64_t{1} << 30;
   // A quarter of the descriptors of the process, but at least 20, which is RocksDB's minimum.
   tuned.max_open_files = static_cast<int>(std::clamp<std::size_t>(raise_descriptor_limit(0).now / 4, 20, 256));
+  tuned.max_file_opening_threads = 1; // a start opens few tables, but would begin 15 threads for them
   tuned.max_manifest_file_size = std::size_t{16} << 20;
   tuned.manifest_preallocation_size = std::size_t{64} << 10;
   tuned.avoid_flush_during_shutdown = true; // the log files have everything, and a stop must be fast
