@@ -4,3 +4,44 @@
 #define CAF_SUITE main
 #include <caf/test/unit_test.hpp>
 #include <caf/test/unit_test_impl.hpp>
+
+#include <cstdio>
+#include <iostream>
+#include <mutex>
+#include <string>
+#include <unordered_set>
+
+namespace {
+
+/// Writes the standard error stream in whole lines, and the line of a passed check only once. caf-test shows failed
+/// checks only together with passed ones, and some tests pass millions.
+class report_lines final : public std::streambuf {
+protected:
+  std::streamsize xsputn(const char* text, std::streamsize size) override {
+    std::lock_guard guard{mutex_};
+    line_.append(text, static_cast<std::size_t>(size));
+    if (line_.ends_with('\n')) {
+      if (!line_.starts_with("** ") || passed_.insert(line_).second)
+        std::fwrite(line_.data(), 1, line_.size(), stderr);
+      line_.clear();
+    }
+    return size;
+  }
+
+  int_type overflow(int_type next) override {
+    auto letter = traits_type::to_char_type(next);
+    if (!traits_type::eq_int_type(next, traits_type::eof()))
+      xsputn(&letter, 1);
+    return traits_type::not_eof(next);
+  }
+
+private:
+  std::mutex mutex_;
+  std::string line_;
+  std::unordered_set<std::string> passed_;
+};
+
+/// Never destroyed, because destructors of other static objects may still write.
+[[maybe_unused]] const auto* const replaced_buffer = std::cerr.rdbuf(new report_lines);
+
+} // namespace

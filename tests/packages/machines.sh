@@ -30,6 +30,7 @@ install_packages() {
   make_root installed
   cp "$packages"/kommander*.deb "$work/installed/root/tmp"
   install -m 755 "$checkout/tests/packages/systemctl" "$work/installed/root/usr/bin/systemctl"
+  rm -f "$work/installed/root/var/lib/man-db/auto-update" # otherwise dpkg indexes all manuals of this machine
   chroot "$work/installed/root" sh -c 'dpkg --force-unsafe-io --install /tmp/kommander*.deb'
 }
 

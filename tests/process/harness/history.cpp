@@ -120,7 +120,7 @@ std::string name_of(const proposal& x, std::size_t n) {
 
 std::string shorten(const std::string& payload) {
   auto end = std::min(payload.find(filling), payload.size());
-  if (payload.find_first_not_of(filling, end) != std::string::npos)
+  if (!payload.ends_with(std::string(payload.size() - end, filling)))
     return payload;
   return payload.substr(0, end) + "+" + std::to_string(payload.size() - end);
 }
