@@ -58,11 +58,6 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
       if (is_same_node(member.id, peer.node) && !may_be_equal(member.address, address))
         return "it listens at " + to_string(address) + ", but the list of first members has its name at "
                + to_string(member.address) + ": start all first members with the same list";
-  auto has_its_name = [&](const auto& known) { return is_same_node(known.first, peer.node); };
-  if (peer.cluster == 0 && own_.cluster != 0 && map == nullptr && !starts_.contains(peer.node)
-      && std::ranges::any_of(starts_, has_its_name))
-    return "its name was in use with another disk, and this node has not restored its roster yet: "
-           "it must wait until a majority of the members runs";
   if (peer.start == 0 || peer.start_values.empty())
     return {};
   auto found = starts_.find(peer.node);
@@ -78,6 +73,15 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
       starts_, [&](const auto& known) { return known.first != peer.node && map->roster.find(known.first) == nullptr; });
   record();
   return {};
+}
+
+bool node_identity::is_member(node_id node, const partition_map* map) const {
+  if (map != nullptr) {
+    const auto* member = map->roster.find(node);
+    return member != nullptr && member->role != member_role::leaving;
+  }
+  std::lock_guard guard{mutex_};
+  return stored_members_.is_member(node);
 }
 
 bool node_identity::refused(const std::string& why) {

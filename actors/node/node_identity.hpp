@@ -13,8 +13,10 @@
 ///
 /// A node with another disk may take the place of a member with its name only at the member's address. Elsewhere, the
 /// name is a mistake in its settings, and its connection would keep the member out. For the same reason, first members
-/// accept each other only at the addresses in their settings. A starting node lacks the members' addresses until it has
-/// restored its roster. Until then, it refuses an empty disk with the name of a known one.
+/// accept each other only at the addresses in their settings.
+///
+/// A starting node lacks the members' addresses until it has restored its roster, which may need a majority. So it
+/// accepts such a process, and gives the link to the member when both want it.
 #pragma once
 
 #include <functional>
@@ -23,6 +25,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/raft/quorum.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/result.hpp"
 #include "kommander/transport.hpp"
@@ -72,6 +75,15 @@ public:
     first_members_ = std::move(members);
   }
 
+  /// Sets the members that the log of partition 0 has at the start.
+  void set_stored_members(group_configuration members) {
+    std::lock_guard guard{mutex_};
+    stored_members_ = std::move(members);
+  }
+
+  /// True if the node with this disk is a member that does not leave. If `map` is null, the stored members count.
+  [[nodiscard]] bool is_member(node_id node, const partition_map* map) const;
+
   /// Adds a renewal that is on the disk.
   void renewed() {
     std::lock_guard guard{mutex_};
@@ -109,6 +121,7 @@ private:
   mutable std::mutex mutex_; ///< Protects all fields.
   node_card own_;
   std::vector<node_info> first_members_;
+  group_configuration stored_members_;
   known_starts starts_;
   known_starts recorded_;    ///< Content of the disk.
   known_starts writing_;     ///< Content of the open write.

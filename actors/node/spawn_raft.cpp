@@ -9,7 +9,9 @@
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/node/raft_actor.hpp"
+#include "actors/raft/configuration.hpp"
 #include "kommander/detail/descriptors.hpp"
+#include "kommander/detail/formats.hpp"
 #include "kommander/detail/http_port.hpp"
 #include "kommander/raft.hpp"
 
@@ -184,6 +186,15 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
   return log.set_metadata(first_members_key, format_node_list(ids));
 }
 
+/// Returns the last configuration of partition 0 in the log, or else the first members.
+group_configuration stored_members(const node_parts& node) {
+  std::vector<node_id> first;
+  for (const auto& member : node.first_members)
+    first.push_back(member.id);
+  return configuration_history{group_configuration::of(std::move(first)), node.recovered.at(system_partition).configs}
+    .current();
+}
+
 /// Reads partition 0 and all partitions that this node continues with.
 result<done> recover_all(wal& log, node_parts& node) {
   auto hosted = load_hosted_record(log);
@@ -251,6 +262,9 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
   context.objection = [identity = node.identity, links = node.links](const node_card& peer, const endpoint& address) {
     return identity->objection(peer, address, links->map().get());
   };
+  context.is_member = [identity = node.identity, links = node.links](node_id id) {
+    return identity->is_member(id, links->map().get());
+  };
   context.name_of = [links = node.links](node_id id) { return links->short_name(id); };
   context.refused = [identity = node.identity](const std::string& why) {
     if (identity->refused(why))
@@ -316,7 +330,10 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
     std::move(*known));
   if (auto read = recover_all(*node.log, node); !read)
     return read;
-  return begin(node, parts.bootstrap, nodes);
+  if (auto begun = begin(node, parts.bootstrap, nodes); !begun)
+    return begun;
+  node.identity->set_stored_members(stored_members(node));
+  return done{};
 }
 
 /// Prepares everything except the actors.

@@ -181,7 +181,7 @@ private:
   std::uint64_t incarnation_;
   swim_time time_;
   member_list members_;
-  suspicion_times times_; ///< For the present number of members.
+  suspicion_times times_; ///< Suspicion times for the present number of members.
   gossip_queue news_;
   swim_counters counters_;
 

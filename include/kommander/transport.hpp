@@ -95,6 +95,9 @@ struct transport_context {
   /// Returns the reason to refuse a peer with this card and address; empty: it is accepted. Called by any thread.
   /// Optional.
   std::function<std::string(const node_card& peer, const endpoint& address)> objection;
+  /// Returns true if the node with this id and disk is a member. A member gets the link if a connected process that is
+  /// no member has its name. Called by any thread. Optional.
+  std::function<bool(node_id node)> is_member;
   /// Returns the name of a node for messages to people, or its number. Called by any thread. Optional.
   std::function<std::string(node_id node)> name_of;
   /// Called with the reason when a peer refuses this node. Called by any thread; must not block. Optional.

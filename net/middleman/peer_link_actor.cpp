@@ -311,10 +311,7 @@ bool peer_link_impl::is_accepted(const frame& received, std::string& why) {
     why = settings_.context.objection(card, address);
   if (!why.empty())
     return false;
-  if (phase_ == phase::up && received.kind == frame_kind::welcome)
-    peer_.renewed(card);
-  else
-    peer_.connected(card, address);
+  peer_.accepted(card);
   outbox_.set_format(std::min(card.format, format_max()));
   session_.carries(card.node, own_card().node);
   return true;
@@ -455,11 +452,12 @@ void peer_link_impl::on_new_card(const frame& received) {
   take(received);
 }
 
-/// Two processes use the id of this peer. Usually the connected one stays, and the other one gets a refusal.
+/// Two processes use the id of this peer. True if the connected one gives way. Otherwise the other one gets a refusal.
 bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote) {
   auto content = decode_introduction(received.body);
   auto card = content ? content->card : node_card{};
-  if (auto why = peer_.reason_to_yield(card, settings_.context, local_time(now())); !why.empty()) {
+  auto address = content ? content->address : endpoint{};
+  if (auto why = peer_.reason_to_yield(card, address, settings_.context, local_time(now())); !why.empty()) {
     go_down(why);
     return true;
   }
@@ -467,7 +465,7 @@ bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong
   auto start = peer_.start_from_same_disk(card);
   std::string why;
   if (start != 0 && start < peer_.start() && settings_.context.objection)
-    why = settings_.context.objection(card, content->address);
+    why = settings_.context.objection(card, address);
   auto remedy = start > peer_.start() ? " with the same disk: end it, or wait until it counts as lost"
                                       : ": give each node a name of its own";
   answer_refusal(remote, received.epoch,

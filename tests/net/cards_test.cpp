@@ -94,24 +94,27 @@ CAF_TEST(a later start from the disk of a peer replaces it unless the peer renew
   }
 }
 
-CAF_TEST(a connected process gives way to a namesake if the node has an objection to it by now) {
-  std::atomic<bool> knows_roster{false}; // a node accepts connections before it has restored its roster
+CAF_TEST(a connected process gives way to the member with its name unless that one is refused) {
   auto has_disk = [](node_id id) {
     return [id](transport_context& x) { x.card = [id] { return node_card{id, 0, 0}; }; };
   };
+  std::atomic<bool> refuses_member{true};
   test_node one{node_1, 0, "test", [&](transport_context& x) {
+                  x.is_member = [](node_id id) { return id == present_disk; };
                   x.objection = [&](const node_card& peer, const endpoint&) {
-                    return std::string{knows_roster && peer.node != present_disk ? "its name is in use" : ""};
+                    return std::string{refuses_member && peer.node == present_disk ? "its disk is an old copy" : ""};
                   };
                 }};
   test_node stranger{node_2, 0, "test", has_disk(former_disk)};
   CAF_REQUIRE(join_nodes(one, stranger));
   test_node member{node_2, 0, "test", has_disk(present_disk)};
   member.open_link(one.self(), true);
-  CAF_CHECK(member.await(node_1, [](const link_status& x) { return !x.refusal.empty(); }));
-  knows_roster = true;
+  auto is_refused = [](const link_status& x) { return x.refusal.find("in use") != std::string::npos; };
+  CAF_CHECK(member.await(node_1, is_refused));
+  CAF_CHECK_EQUAL(stranger.status(node_1).connects, 1u);
+  refuses_member = false;
   CAF_REQUIRE(member.await_connected(node_1));
+  CAF_CHECK(stranger.await(node_1, is_refused));
   one.send(node_2, {make_heartbeat(1, node_1, present_disk)});
   CAF_CHECK_EQUAL(member.in().await(node_1, 1).size(), 1u);
-  CAF_CHECK(stranger.await(node_1, [](const link_status& x) { return !x.connected; }));
 }

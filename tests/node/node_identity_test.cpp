@@ -176,17 +176,16 @@ CAF_TEST(a name in use by a member is refused at another address and accepted at
   CAF_CHECK_EQUAL(self.objection(other_disk, second_address, &map), "");
 }
 
-CAF_TEST(an empty disk with a known name waits until the roster is restored) {
+CAF_TEST(the members in the log count until the roster is restored) {
   auto self = first_node();
-  auto known = card(1);
-  known.cluster = 0; // a first member that has not heard of the founding yet
-  CAF_CHECK_EQUAL(self.objection(known, second_address, nullptr), "");
-  auto empty = known;
-  empty.node = id(2, 2);
-  CAF_CHECK(says(self.objection(empty, second_address, nullptr), "has not restored its roster"));
+  self.set_stored_members(group_configuration::of({id(1)}, {id(2, 2)}));
+  CAF_CHECK(self.is_member(id(2, 2), nullptr));
+  CAF_CHECK(!self.is_member(id(2), nullptr));
   const auto map = two_members();
-  CAF_CHECK_EQUAL(self.objection(empty, second_address, &map), "");
-  CAF_CHECK_EQUAL(self.objection(known, second_address, nullptr), "");
+  CAF_CHECK(self.is_member(id(2), &map));
+  CAF_CHECK(!self.is_member(id(2, 2), &map));
+  const auto leaves = two_members(member_role::leaving);
+  CAF_CHECK(!self.is_member(id(2), &leaves));
 }
 
 CAF_TEST(a member that moves with its disk is accepted) {

@@ -209,15 +209,16 @@ void world::greet(std::size_t from, std::size_t to) {
       return;
   }
   called.contended.erase(caller.number);
-  auto accepts = [this](process& self, process& peer) {
-    auto known = map_of(self);
-    auto why = self.identity->objection(peer.identity->card(), peer.address, known ? &*known : nullptr);
-    if (!why.empty())
-      peer.identity->refused(why);
-    return why.empty();
-  };
-  if (!accepts(called, caller) || !accepts(caller, called))
+  auto known = map_of(called);
+  if (auto why = called.identity->objection(caller.identity->card(), caller.address, known ? &*known : nullptr);
+      !why.empty()) {
+    caller.identity->refused(why);
     return;
+  }
+  if (auto why = caller.identity->objection(called.identity->card(), called.address, nullptr); !why.empty()) {
+    called.identity->refused(why);
+    return;
+  }
   caller.links.insert_or_assign(called.number, to);
   called.links.insert_or_assign(caller.number, from);
 }
