@@ -139,6 +139,13 @@ result<done> check_cluster_name(wal& log, const raft_config& config) {
   return done{};
 }
 
+std::vector<node_id> first_member_ids(const node_parts& node) {
+  std::vector<node_id> ids;
+  for (const auto& member : node.first_members)
+    ids.push_back(member.id);
+  return ids;
+}
+
 /// Decides how a node begins, and sets `first_members`, or `founding` if the first members must agree first.
 result<done> begin(node_parts& node, const static_discovery& bootstrap, const std::vector<node_info>& nodes) {
   auto& log = *node.log;
@@ -180,19 +187,13 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
       return written;
     node.identity->set_cluster(cluster);
   }
-  std::vector<node_id> ids;
-  for (const auto& member : node.first_members)
-    ids.push_back(member.id);
-  return log.set_metadata(first_members_key, format_node_list(ids));
+  return log.set_metadata(first_members_key, format_node_list(first_member_ids(node)));
 }
 
 /// Returns the last configuration of partition 0 in the log, or else the first members.
 group_configuration stored_members(const node_parts& node) {
-  std::vector<node_id> first;
-  for (const auto& member : node.first_members)
-    first.push_back(member.id);
-  return configuration_history{group_configuration::of(std::move(first)), node.recovered.at(system_partition).configs}
-    .current();
+  auto first = group_configuration::of(first_member_ids(node));
+  return configuration_history{std::move(first), node.recovered.at(system_partition).configs}.current();
 }
 
 /// Reads partition 0 and all partitions that this node continues with.

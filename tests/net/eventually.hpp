@@ -10,13 +10,14 @@ namespace kommander::test {
 /// Maximum of all waits. Only a failing test reaches it.
 inline constexpr std::chrono::seconds patience{30};
 
-/// Checks `condition` until it holds. False if it does not hold in time.
-inline bool eventually(const std::function<bool()>& condition) {
-  auto end = std::chrono::steady_clock::now() + patience;
+/// Checks `condition` after each `pause` until it holds. False if it does not hold within `limit`.
+inline bool eventually(const std::function<bool()>& condition, std::chrono::milliseconds limit = patience,
+                       std::chrono::milliseconds pause = std::chrono::milliseconds{1}) {
+  auto end = std::chrono::steady_clock::now() + limit;
   while (!condition()) {
     if (std::chrono::steady_clock::now() > end)
       return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds{1});
+    std::this_thread::sleep_for(pause);
   }
   return true;
 }

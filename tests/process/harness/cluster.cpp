@@ -4,7 +4,8 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <thread>
+
+#include "tests/net/eventually.hpp"
 
 namespace process_test {
 
@@ -21,13 +22,7 @@ std::string text(std::chrono::milliseconds x) {
 } // namespace
 
 bool eventually(const std::function<bool()>& condition) {
-  auto end = std::chrono::steady_clock::now() + patience;
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() > end)
-      return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds{5});
-  }
-  return true;
+  return kommander::test::eventually(condition, patience, std::chrono::milliseconds{5}); // conditions read whole files
 }
 
 cluster::cluster(cluster_options options) : options_{std::move(options)} {
