@@ -17,6 +17,9 @@ CAF_TEST(a leader that was stopped follows its successor and causes no election)
     auto victim = old[1].node;
     auto witness = other_than(victim, victim);
     servers.pause(victim);
+    // The client must know the successors first. Large proposals to the stopped server would fill its receive window, and
+    // TCP would close the connection after five seconds.
+    user.await_progress(100);
     user.run({true, 16, large_bytes});
     user.await_progress(800);
     CAF_CHECK(eventually([&] { return user.leader_of(1, witness).term > old[1].term; }));

@@ -176,10 +176,12 @@ private:
         [](const caf::error&) {});
   }
 
-  std::uint64_t on_send_to(const send_to& x) {
+  caf::result<std::uint64_t> on_send_to(const send_to& x) {
+    if (!nodes_[x.node].handle)
+      return caf::make_error(caf::sec::cannot_connect_to_node);
     auto i = static_cast<std::size_t>(x.partition - 1);
     auto first = lanes_[i].all.size();
-    for (std::size_t n = 0; n < x.proposals && nodes_[x.node].handle; ++n)
+    for (std::size_t n = 0; n < x.proposals; ++n)
       send_one(i, x.node, false);
     return first;
   }

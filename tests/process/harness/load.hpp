@@ -42,7 +42,7 @@ struct set_marks {};
 using marks = std::map<std::uint64_t, std::uint64_t>;
 
 /// Sends a number of proposals to a node, also if it is no leader. Answered with the number of the first one in the
-/// partition's ledger.
+/// partition's ledger, or with an error if the client has no connection to the node.
 struct send_to {
   std::size_t node;
   std::uint64_t partition;
