@@ -9,6 +9,13 @@
 
 using namespace process_test;
 
+namespace {
+
+/// A lost disk is replaced when the failure detector has declared it dead. The first test waits for the default time.
+const cluster_options several_losses{.partitions = 2, .arguments = {"--suspicion-timeout=2000"}};
+
+} // namespace
+
 CAF_TEST(a server that has lost its disk under load returns by itself with all entries) {
   with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
     user.run();
@@ -25,7 +32,7 @@ CAF_TEST(a server that has lost its disk under load returns by itself with all e
 }
 
 CAF_TEST(all disks of a cluster are replaced one after the other under load) {
-  with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
+  with_cluster(several_losses, [](cluster& servers, client& user) {
     user.run();
     for (std::size_t i = 0; i < servers.size(); ++i) {
       user.await_progress(200);
@@ -145,7 +152,7 @@ CAF_TEST(a staging cluster with the settings of production and one forgotten add
 
 CAF_TEST(disks are lost after a member has left for good and while another one is away) {
   try {
-    cluster servers{{.partitions = 2}};
+    cluster servers{several_losses};
     auto leaver = servers.add_node();
     auto newcomer = servers.add_node();
     client user{servers};
