@@ -70,8 +70,10 @@ public:
       proposal_ = expected + 1;
     else if (!same_proposal(previous_, next))
       proposal_ = expected;
-    if (next.kind == entry_kind::config)
+    if (next.kind == entry_kind::config) {
+      next.payload = next.payload.compacted(); // outlives the buffer of the read
       into_.configs.push_back(next);
+    }
     previous_ = std::move(next);
     return true;
   }

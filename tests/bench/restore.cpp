@@ -64,8 +64,8 @@ state_machine::behavior_type counter(state_machine::pointer, std::shared_ptr<cou
   };
 }
 
-raft_parts parts_at(const std::string& path) {
-  return {rocksdb_wal(path), in_process_transport(in_process_network::make()), {}};
+raft_parts parts_with(const wal_factory& log) {
+  return {log, in_process_transport(in_process_network::make()), {}};
 }
 
 void stop_node(caf::actor_system& system, const raft_actor& node) {
@@ -74,9 +74,9 @@ void stop_node(caf::actor_system& system, const raft_actor& node) {
 }
 
 /// The benchmark measures a restart, so the node must have run before.
-result<done> run_once(caf::actor_system& system, const raft_config& config, const std::string& path) {
+result<done> run_once(caf::actor_system& system, const raft_config& config, const wal_factory& log) {
   auto unused = std::make_shared<counted>();
-  auto node = spawn_raft(system, config, parts_at(path), machine_handle{system.spawn(counter, unused, 1)});
+  auto node = spawn_raft(system, config, parts_with(log), machine_handle{system.spawn(counter, unused, 1)});
   if (!node)
     return node.error();
   caf::scoped_actor self{system};
@@ -93,16 +93,17 @@ bool measure(const bench_options& options, std::size_t payload, std::uint32_t ru
   config.raft.election_seed = run + 1;
   caf::actor_system system{config};
   auto path = options.directory + "/restore-" + std::to_string(payload) + "-" + std::to_string(run);
+  auto log = log_of(options, path);
   auto complain = [](const failure& x) { std::fprintf(stderr, "%s\n", x.message.c_str()); };
-  if (auto begun = run_once(system, config.raft, path); !begun)
+  if (auto begun = run_once(system, config.raft, log); !begun)
     return complain(begun.error()), false;
-  if (auto filled = fill(rocksdb_wal(path), options.entries, payload); !filled)
+  if (auto filled = fill(log, options.entries, payload); !filled)
     return complain(filled.error()), false;
   auto seen = std::make_shared<counted>();
   auto finished = seen->finished.get_future();
   auto begin = clock::now();
   auto node =
-    spawn_raft(system, config.raft, parts_at(path), machine_handle{system.spawn(counter, seen, options.entries)});
+    spawn_raft(system, config.raft, parts_with(log), machine_handle{system.spawn(counter, seen, options.entries)});
   if (!node.ok())
     return complain(node.error()), false;
   auto opened = seconds_since(begin);
@@ -110,6 +111,7 @@ bool measure(const bench_options& options, std::size_t payload, std::uint32_t ru
   auto restored = seconds_since(begin);
   json_line{}
     .add("bench", "restore")
+    .add("log", options.log)
     .add("entries", static_cast<double>(options.entries))
     .add("payload_bytes", static_cast<double>(payload))
     .add("open_seconds", opened)

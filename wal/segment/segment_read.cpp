@@ -76,7 +76,7 @@ result<std::optional<std::pair<std::string, bytes>>> segment_store::last(const w
   return found{{std::string{key.view()}, record->value_or(bytes{})}};
 }
 
-/// Reads neighbouring entries at once, and passes them to `take`. Returns its last result.
+/// Reads neighbouring entries at once, and passes them to `take`. They share one buffer. Returns its last result.
 result<bool> segment_store::take_records(const segment& in, partition_id partition,
                                          std::span<const found_record> records, const take_record& take) {
   const auto& last = records.back().place;
@@ -84,13 +84,13 @@ result<bool> segment_store::take_records(const segment& in, partition_id partiti
   std::string content;
   if (auto error = disk_->read(*in.file, begin, std::size_t{last.offset} + last.size - begin, content); error != 0)
     return disk_failure(in.file->path(), "read", error);
-  for (const auto& [index, place] : records) {
-    auto record = content.substr(std::min<std::size_t>(place.offset - begin, content.size()), place.size);
-    if (record.size() == place.size)
-      segment_format::toggle_place(record.data(), record.size(), in.salt + place.offset);
-    if (!take(wal_keys::of_entry(partition, index).view(), bytes{std::move(record)}))
+  for (const auto& [index, place] : records)
+    if (std::size_t{place.offset} - begin + place.size <= content.size())
+      segment_format::toggle_place(content.data() + (place.offset - begin), place.size, in.salt + place.offset);
+  const bytes all{std::move(content)};
+  for (const auto& [index, place] : records) // a record beyond the end of the file is empty, and so damaged
+    if (!take(wal_keys::of_entry(partition, index).view(), all.slice(place.offset - begin, place.size)))
       return false;
-  }
   return true;
 }
 
