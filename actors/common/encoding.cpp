@@ -1,5 +1,7 @@
 #include "kommander/detail/encoding.hpp"
 
+#include <endian.h>
+
 #include <cstring>
 
 namespace kommander {
@@ -23,9 +25,9 @@ char* write_varint(char* to, std::uint64_t number) noexcept {
 }
 
 char* write_fixed64(char* to, std::uint64_t number) noexcept {
-  for (auto i = 0; i < 8; ++i, number >>= 8)
-    *to++ = static_cast<char>(number & 0xff);
-  return to;
+  number = htole64(number);
+  std::memcpy(to, &number, sizeof number);
+  return to + sizeof number;
 }
 
 } // namespace
@@ -80,16 +82,17 @@ std::uint8_t byte_reader::get_byte() {
 
 std::uint64_t byte_reader::get_varint() {
   std::uint64_t x = 0;
-  for (unsigned shift = 0; shift < 64; shift += varint_bits) {
-    auto c = get_byte();
-    if (!ok_)
-      return 0;
-    if (shift == 63 && c > 1)
+  const auto* input = rest_.data();
+  auto size = std::min(rest_.size(), varint_bytes_max);
+  for (std::size_t i = 0; i < size; ++i) {
+    auto c = static_cast<std::uint8_t>(input[i]);
+    if (i == varint_bytes_max - 1 && c > 1)
       break;
-    x |= (std::uint64_t{c} & 0x7f) << shift;
+    x |= (std::uint64_t{c} & 0x7f) << (i * varint_bits);
     if ((c & varint_more) == 0) {
-      if (c == 0 && shift > 0)
+      if (c == 0 && i > 0)
         break;
+      rest_.remove_prefix(i + 1);
       return x;
     }
   }
@@ -103,10 +106,9 @@ std::uint64_t byte_reader::get_fixed64() {
     return 0;
   }
   std::uint64_t x = 0;
-  for (int i = 7; i >= 0; --i)
-    x = (x << 8) | static_cast<std::uint8_t>(rest_[static_cast<std::size_t>(i)]);
-  rest_.remove_prefix(8);
-  return x;
+  std::memcpy(&x, rest_.data(), sizeof x);
+  rest_.remove_prefix(sizeof x);
+  return le64toh(x);
 }
 
 std::string_view byte_reader::get_view() {

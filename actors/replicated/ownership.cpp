@@ -169,19 +169,34 @@ bool ownership::is_fenced(std::uint32_t key_hash) const noexcept {
   return !fence_->routed || fence_->all || (key_hash != any_key && fence_->range.contains(key_hash));
 }
 
-std::optional<std::string> ownership::refusal(std::uint32_t key_hash, generation expected) const {
+ownership::obstacle ownership::obstacle_for(std::uint32_t key_hash, generation expected) const noexcept {
   if (expected && expected != current_)
-    return "it has generation " + to_string(current_) + ", not " + to_string(expected);
+    return obstacle::other_generation;
   if (!serves_)
-    return "its data are still being copied, and it owns no keys yet";
+    return obstacle::copying;
   if (is_fenced(key_hash))
-    return "operation " + to_string(fence_->operation)
-           + (fence_->target ? " moves this to partition " + to_string(fence_->target) : " removes this partition");
+    return obstacle::fenced;
   if (fence_ && key_hash == any_key && !expected)
-    return "operation " + to_string(fence_->operation)
-           + " moves a part of it: set the key_hash or the expected_generation of the request";
+    return obstacle::no_key;
   if (routed_ && key_hash != any_key && !owns_.contains(key_hash))
-    return "it owns the key hashes " + to_string(owns_) + ", not " + std::to_string(key_hash);
+    return obstacle::other_owner;
+  return obstacle::none;
+}
+
+std::optional<std::string> ownership::refusal(std::uint32_t key_hash, generation expected) const {
+  switch (obstacle_for(key_hash, expected)) {
+    case obstacle::none: break;
+    case obstacle::other_generation: return "it has generation " + to_string(current_) + ", not " + to_string(expected);
+    case obstacle::copying: return "its data are still being copied, and it owns no keys yet";
+    case obstacle::fenced:
+      return "operation " + to_string(fence_->operation)
+             + (fence_->target ? " moves this to partition " + to_string(fence_->target) : " removes this partition");
+    case obstacle::no_key:
+      return "operation " + to_string(fence_->operation)
+             + " moves a part of it: set the key_hash or the expected_generation of the request";
+    case obstacle::other_owner:
+      return "it owns the key hashes " + to_string(owns_) + ", not " + std::to_string(key_hash);
+  }
   return std::nullopt;
 }
 

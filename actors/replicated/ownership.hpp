@@ -68,6 +68,11 @@ public:
   /// Returns the reason why this partition must refuse a request with these values. Unset: it accepts the request.
   [[nodiscard]] std::optional<std::string> refusal(std::uint32_t key_hash, generation expected) const;
 
+  /// True if `refusal` gives no reason. It builds no text.
+  [[nodiscard]] bool accepts(std::uint32_t key_hash, generation expected) const noexcept {
+    return obstacle_for(key_hash, expected) == obstacle::none;
+  }
+
   /// True if this key hash is fenced. With `any_key`: true if a fence covers everything.
   [[nodiscard]] bool is_fenced(std::uint32_t key_hash) const noexcept;
 
@@ -101,6 +106,10 @@ public:
   friend bool operator==(const ownership&, const ownership&) = default;
 
 private:
+  enum class obstacle : std::uint8_t { none, other_generation, copying, fenced, no_key, other_owner };
+
+  [[nodiscard]] obstacle obstacle_for(std::uint32_t key_hash, generation expected) const noexcept;
+
   /// Data that arrive from a source.
   struct incoming {
     operation_id operation;

@@ -1,6 +1,7 @@
 #include "actors/swim/member_list.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace kommander {
 
@@ -8,21 +9,24 @@ std::vector<node_id> member_list::set(const std::vector<node_id>& members, time_
   std::vector<node_id> wanted{members};
   std::ranges::sort(wanted);
   std::vector<node_id> gone;
-  for (const auto& [id, member] : members_)
-    if (!std::ranges::binary_search(wanted, id))
-      gone.push_back(id);
+  for (const auto& member : members_)
+    if (!std::ranges::binary_search(wanted, member.id))
+      gone.push_back(member.id);
+  std::erase_if(members_, [&](const swim_member& member) { return std::ranges::binary_search(gone, member.id); });
   for (auto id : gone) {
-    members_.erase(id);
     std::erase(suspects_, id);
     auto at = static_cast<std::size_t>(std::ranges::find(round_, id) - round_.begin());
     round_.erase(round_.begin() + static_cast<std::ptrdiff_t>(at));
     next_ -= at < next_ ? 1 : 0;
   }
   auto changed = !gone.empty();
+  members_.reserve(wanted.size());
   for (auto id : wanted) {
-    if (!id || id == self_ || !members_.try_emplace(id).second)
+    if (!id || id == self_ || find(id) != nullptr)
       continue;
-    members_[id].since = now;
+    auto& added = *members_.emplace(members_.begin() + static_cast<std::ptrdiff_t>(count_up_to(id)));
+    added.id = id;
+    added.since = now;
     auto at = random.below(round_.size() + 1);
     round_.insert(round_.begin() + static_cast<std::ptrdiff_t>(at), id);
     next_ += at < next_ ? 1 : 0;
@@ -33,15 +37,27 @@ std::vector<node_id> member_list::set(const std::vector<node_id>& members, time_
 }
 
 swim_member* member_list::find(node_id id) noexcept {
-  auto found = members_.find(id);
-  return found != members_.end() ? &found->second : nullptr;
+  return const_cast<swim_member*>(std::as_const(*this).find(id));
+}
+
+const swim_member* member_list::find(node_id id) const noexcept {
+  auto count = count_up_to(id);
+  return count > 0 && members_[count - 1].id == id ? &members_[count - 1] : nullptr;
+}
+
+std::size_t member_list::count_up_to(node_id id) const noexcept {
+  return static_cast<std::size_t>(std::ranges::upper_bound(members_, id, {}, &swim_member::id) - members_.begin());
 }
 
 // -- beliefs --------------------------------------------------------------------------------------------------------
 
 merge_outcome member_list::merge(const rumour& news, const suspicion_times& times, const swim_time& now) {
-  auto* member = find(news.subject);
-  if (member == nullptr || news.incarnation < member->incarnation)
+  auto is_next = after_merged_ < members_.size() && members_[after_merged_].id == news.subject;
+  auto* member = is_next ? &members_[after_merged_] : find(news.subject);
+  if (member == nullptr)
+    return merge_outcome::old;
+  after_merged_ = static_cast<std::size_t>(member - members_.data()) + 1;
+  if (news.incarnation < member->incarnation)
     return merge_outcome::old;
   auto is_same = news.incarnation == member->incarnation;
   if (news.state == liveness::alive)
@@ -102,7 +118,7 @@ void member_list::enter(swim_member& member, liveness state, time_point now) {
 std::vector<rumour> member_list::expire(const swim_time& now) {
   std::vector<rumour> result;
   std::erase_if(suspects_, [&](node_id id) {
-    auto& member = members_.at(id);
+    auto& member = *find(id);
     if (member.doubt->deadline() > now.lived)
       return false;
     bury(member, member.incarnation, now.now);
@@ -113,7 +129,7 @@ std::vector<rumour> member_list::expire(const swim_time& now) {
 }
 
 rumour member_list::belief(node_id id) const {
-  return members_.at(id).belief(id);
+  return find(id)->belief();
 }
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
@@ -131,19 +147,19 @@ node_id member_list::next_in_round(node_id spared, swim_random& random) {
 }
 
 node_id member_list::watched() const noexcept {
-  auto is_alive = [](const auto& x) { return x.second.state == liveness::alive; };
-  auto above = members_.upper_bound(self_);
+  auto is_alive = [](const swim_member& member) { return member.state == liveness::alive; };
+  auto above = members_.begin() + static_cast<std::ptrdiff_t>(count_up_to(self_));
   auto found = std::find_if(above, members_.end(), is_alive);
   if (found != members_.end())
-    return found->first;
+    return found->id;
   found = std::find_if(members_.begin(), above, is_alive);
-  return found != above ? found->first : node_id{};
+  return found != above ? found->id : node_id{};
 }
 
 node_id member_list::next_accused() {
   for (std::size_t i = 0; i < suspects_.size(); ++i) {
     auto id = suspects_[++next_accused_ % suspects_.size()];
-    if (members_.at(id).doubt->is_accuser(self_))
+    if (find(id)->doubt->is_accuser(self_))
       return id;
   }
   return {};
@@ -152,8 +168,8 @@ node_id member_list::next_accused() {
 liveness_view member_list::view() const {
   liveness_view result{version_, {}};
   result.nodes.reserve(members_.size());
-  for (const auto& [id, member] : members_)
-    result.nodes.push_back({id, member.state, member.incarnation, member.since});
+  for (const auto& member : members_)
+    result.nodes.push_back({member.id, member.state, member.incarnation, member.since});
   return result;
 }
 

@@ -1,7 +1,6 @@
 /// Beliefs of one node about the other members, and the choice of the next members to ping. Pure.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -13,6 +12,7 @@
 namespace kommander {
 
 struct swim_member {
+  node_id id;
   liveness state = liveness::alive;
   std::uint64_t incarnation = 0;  ///< 0: this node has heard nothing from or about the member.
   time_point since{};             ///< Begin of the state.
@@ -21,8 +21,8 @@ struct swim_member {
   time_point told{};              ///< Last separate notice to the member that it is not believed to be alive.
   time_point offered{};           ///< Last transfer of the roster to the member.
 
-  /// Returns this state as a rumour about `id`.
-  [[nodiscard]] rumour belief(node_id id) const noexcept {
+  /// Returns this state as a rumour.
+  [[nodiscard]] rumour belief() const noexcept {
     return {id, state, incarnation, state == liveness::alive ? node_id{} : accuser};
   }
 };
@@ -51,6 +51,10 @@ public:
 
   /// Returns null for this node, and for a node that is not a member.
   [[nodiscard]] swim_member* find(node_id id) noexcept;
+  [[nodiscard]] const swim_member* find(node_id id) const noexcept;
+
+  /// Returns the number of members with an id up to this one.
+  [[nodiscard]] std::size_t count_up_to(node_id id) const noexcept;
 
   /// Merges a rumour about another member. Ignores other nodes.
   ///
@@ -79,15 +83,16 @@ public:
   template <class Predicate>
   std::vector<node_id> choose(std::size_t count, swim_random& random, Predicate predicate) const {
     std::vector<node_id> result;
-    for (const auto& [id, member] : members_)
-      if (predicate(id, member))
-        result.push_back(id);
+    result.reserve(members_.size());
+    for (const auto& member : members_)
+      if (predicate(member))
+        result.push_back(member.id);
     random.choose(result, count);
     return result;
   }
 
-  /// Returns all members except this node.
-  [[nodiscard]] const std::map<node_id, swim_member>& all() const noexcept {
+  /// Returns all members except this node, ascending by id.
+  [[nodiscard]] const std::vector<swim_member>& all() const noexcept {
     return members_;
   }
 
@@ -106,7 +111,8 @@ private:
   void enter(swim_member& member, liveness state, time_point now);
 
   node_id self_;
-  std::map<node_id, swim_member> members_;
+  std::vector<swim_member> members_;
+  std::size_t after_merged_ = 0; ///< Position after the subject of the last rumour. A sync names the members in order.
   std::vector<node_id> suspects_;
   std::vector<node_id> round_;
   std::size_t next_ = 0; ///< Next position in the round.

@@ -217,7 +217,7 @@ void swim_core::spread_news() {
   if (news_.empty() || time_.lived < next_news_)
     return;
   next_news_ = time_.lived + duration{options_.ping_interval} / news_per_interval;
-  auto is_present = [](node_id, const swim_member& member) { return member.state != liveness::dead; };
+  auto is_present = [](const swim_member& member) { return member.state != liveness::dead; };
   for (auto id : members_.choose(options_.gossip_fanout, random_, is_present)) {
     auto message = message_for(id, swim_kind::news);
     if (!message.rumours.empty())
@@ -229,7 +229,7 @@ void swim_core::spread_news() {
 /// other.
 void swim_core::start_sync() {
   next_sync_ = time_.lived + duration{options_.gossip_interval};
-  for (auto id : members_.choose(options_.gossip_fanout, random_, [](node_id, const swim_member&) { return true; }))
+  for (auto id : members_.choose(options_.gossip_fanout, random_, [](const swim_member&) { return true; }))
     send(id, state_for(id, swim_kind::sync));
 }
 
@@ -239,13 +239,11 @@ swim_message swim_core::state_for(node_id to, swim_kind kind) {
   const auto& all = members_.all();
   auto count = std::min(all.size(), std::max<std::size_t>(options_.state_bytes_max / rumour_bytes_max, 1));
   message.rumours.reserve(message.rumours.size() + count);
-  auto at = all.upper_bound(sync_from_);
-  for (std::size_t i = 0; i < count; ++i, ++at) {
-    if (at == all.end())
-      at = all.begin();
-    sync_from_ = at->first;
-    message.rumours.push_back(at->second.belief(sync_from_));
-  }
+  auto first = members_.count_up_to(sync_from_);
+  for (std::size_t i = 0; i < count; ++i)
+    message.rumours.push_back(all[(first + i) % all.size()].belief());
+  if (count > 0)
+    sync_from_ = message.rumours.back().subject;
   return message;
 }
 

@@ -97,8 +97,8 @@ public:
   /// Returns the effects since the last call.
   swim_output take_output();
 
-  [[nodiscard]] const std::map<node_id, swim_member>& members() const noexcept {
-    return members_.all();
+  [[nodiscard]] const member_list& members() const noexcept {
+    return members_;
   }
 
   [[nodiscard]] std::uint64_t incarnation() const noexcept {

@@ -81,10 +81,9 @@ bool swim_core::tick_probe(probe& open) {
 }
 
 void swim_core::ask_helpers(probe& open) {
-  open.helpers =
-    members_.choose(options_.indirect_ping_fanout, random_, [&open](node_id id, const swim_member& member) {
-      return id != open.target && member.state == liveness::alive;
-    });
+  open.helpers = members_.choose(options_.indirect_ping_fanout, random_, [&open](const swim_member& member) {
+    return member.id != open.target && member.state == liveness::alive;
+  });
   auto left = std::chrono::duration_cast<std::chrono::milliseconds>(open.deadline - time_.lived);
   for (auto helper : open.helpers) {
     auto request = message_for(helper, swim_kind::ping_request, members_.belief(open.target));

@@ -69,7 +69,7 @@ control_result model_map::apply(log_index index, const model_entry& added) {
 // -- data -----------------------------------------------------------------------------------------------------------
 
 bool model_partition::takes(std::uint32_t key_hash) const {
-  return serves(key_hash) || (!(foreseen_ == ownership_) && !foreseen_.refusal(key_hash, {}));
+  return serves(key_hash) || (!(foreseen_ == ownership_) && foreseen_.accepts(key_hash, {}));
 }
 
 void model_partition::foresee(const model_entry& added) {

@@ -136,7 +136,7 @@ public:
 
   /// True if the partition accepts a write after the last applied entry.
   [[nodiscard]] bool serves(std::uint32_t key_hash) const {
-    return !ownership_.refusal(key_hash, {});
+    return ownership_.accepts(key_hash, {});
   }
 
   range_part export_range(const range_export& question, random_source& random);

@@ -6,6 +6,7 @@
 
 #include <caf/test/unit_test.hpp>
 #include <cstdio>
+#include <set>
 #include <stdexcept>
 
 #include "tests/sim/cluster.hpp"
@@ -49,11 +50,12 @@ void run_all(const std::vector<seed_job>& jobs, dose& counts) {
 } // namespace
 
 CAF_TEST(the same seed gives the same trace byte for byte) {
+  std::set<std::size_t> different;
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     auto once = trace_of(seed, 8000);
     CAF_CHECK(once.size() > 10'000);
     CAF_CHECK(once == trace_of(seed, 8000));
-    CAF_CHECK(once != trace_of(seed + 1000, 8000));
+    CAF_CHECK(different.insert(std::hash<std::string>{}(once)).second);
   }
 }
 

@@ -16,6 +16,7 @@ std::size_t index_of(node_id x) {
 
 swim_world::swim_world(const world_options& options)
   : options_{options},
+    tick_interval_{options.swim.tick_interval()},
     random_{options.seed},
     nodes_(options.nodes),
     packets_(options.nodes, 0) {
@@ -40,20 +41,35 @@ void swim_world::start(std::size_t index) {
   ++x.life;
   x.busy_until = now_;
   x.inbox.clear();
-  auto tick = duration{options.tick_interval()};
-  push({now_ + duration{static_cast<std::int64_t>(random_.below(static_cast<std::size_t>(tick.count())))},
-        0,
-        index,
-        x.life,
-        {},
-        {}});
+  auto first_tick = random_.below(static_cast<std::size_t>(tick_interval_.count()));
+  push({now_ + duration{static_cast<std::int64_t>(first_tick)}, 0, index, x.life, {}, {}});
 }
 
 // -- time -----------------------------------------------------------------------------------------------------------
 
-void swim_world::push(event x) {
+void swim_world::push(event&& x) {
   x.order = ++order_;
-  events_.push(std::move(x));
+  events_.push_back(std::move(x));
+  std::push_heap(events_.begin(), events_.end(), std::greater<>{});
+}
+
+/// Handles the earliest event. False if there is none up to `end`.
+bool swim_world::handle_next(time_point end) {
+  auto is_tick = !ticks_.empty() && (events_.empty() || events_.front() > ticks_.front());
+  if (!is_tick && events_.empty())
+    return false;
+  if ((is_tick ? ticks_.front() : events_.front()).when > end)
+    return false;
+  if (!is_tick)
+    std::pop_heap(events_.begin(), events_.end(), std::greater<>{});
+  auto next = std::move(is_tick ? ticks_.front() : events_.back());
+  if (is_tick)
+    ticks_.pop_front();
+  else
+    events_.pop_back();
+  now_ = next.when;
+  handle(std::move(next));
+  return true;
 }
 
 void swim_world::run_for(duration time) {
@@ -64,14 +80,10 @@ std::optional<duration> swim_world::run_until(const std::function<bool()>& condi
   auto begin = now_;
   for (auto seen = changes_ - 1; seen == changes_ || !condition();) {
     seen = changes_;
-    if (events_.empty() || events_.top().when > begin + most) {
+    if (!handle_next(begin + most)) {
       now_ = begin + most;
       return std::nullopt;
     }
-    auto x = events_.top();
-    events_.pop();
-    now_ = x.when;
-    handle(std::move(x));
   }
   return now_ - begin;
 }
@@ -93,8 +105,9 @@ void swim_world::handle(event&& x) {
     y.core->step(x.from, x.packet, now_);
   } else {
     y.core->tick(now_);
-    x.when = now_ + duration{options_.swim.tick_interval()};
-    push(event{x.when, 0, x.node, x.life, {}, {}});
+    x.when = now_ + tick_interval_;
+    x.order = ++order_;
+    ticks_.push_back(x);
   }
   carry_out(x.node);
 }
@@ -127,8 +140,10 @@ void swim_world::transmit(std::size_t index, swim_packet&& x) {
 
 void swim_world::compare(std::size_t index, const liveness_view_ptr& view) {
   auto before = std::exchange(nodes_[index].view, view);
-  for (const auto& x : view->nodes) {
-    const auto* y = before ? before->find(x.node) : nullptr;
+  for (std::size_t i = 0; i < view->nodes.size(); ++i) {
+    const auto& x = view->nodes[i];
+    auto has_same_position = before && i < before->nodes.size() && before->nodes[i].node == x.node;
+    const auto* y = has_same_position ? &before->nodes[i] : before ? before->find(x.node) : nullptr;
     if (y != nullptr ? y->state == x.state : x.state == liveness::alive)
       continue;
     turns_.push_back({now_, node_id{index + 1}, x.node, x.state, is_reachable(index_of(x.node))});
@@ -215,9 +230,8 @@ void swim_world::set_members(const std::vector<node_id>& members) {
 // -- looking at it --------------------------------------------------------------------------------------------------
 
 liveness swim_world::belief(std::size_t viewer, std::size_t subject) const {
-  const auto& all = nodes_.at(viewer - 1).core->members();
-  auto found = all.find(node_id{subject});
-  return found != all.end() ? found->second.state : liveness::alive;
+  const auto* found = nodes_.at(viewer - 1).core->members().find(node_id{subject});
+  return found != nullptr ? found->state : liveness::alive;
 }
 
 bool swim_world::all_believe(std::size_t subject, liveness state) const {

@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <queue>
 #include <set>
 #include <string>
 #include <utility>
@@ -161,7 +160,8 @@ private:
   };
 
   void start(std::size_t index);
-  void push(event x);
+  void push(event&& x);
+  bool handle_next(time_point end);
   void handle(event&& x);
   void carry_out(std::size_t index);
   void transmit(std::size_t index, swim_packet&& x);
@@ -169,11 +169,13 @@ private:
   [[nodiscard]] bool is_reachable(std::size_t index) const;
 
   world_options options_;
+  duration tick_interval_;
   swim_random random_;
   std::vector<node_id> members_;
   std::vector<simulated_node> nodes_;
   std::set<std::pair<std::size_t, std::size_t>> cuts_;
-  std::priority_queue<event, std::vector<event>, std::greater<>> events_;
+  std::vector<event> events_; ///< Heap with the earliest event first.
+  std::deque<event> ticks_;   ///< Regular ticks. They are most of the events, and arise in the order of their times.
   std::uint64_t order_ = 0;
   std::uint64_t changes_ = 0; ///< Number of changed beliefs and rosters.
   time_point now_{};

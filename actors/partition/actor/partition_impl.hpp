@@ -94,7 +94,7 @@ private:
   template <class Request, class Handle>
   caf::result<application_answer_to<Request>> leads_or_forwards(Request& request, queue_cost cost, Handle handle) {
     auto leads = core_.is_leader() && !core_.is_handing_over() && restored();
-    auto has_moved = routing_key(request) != any_key && owner().refusal(routing_key(request), {});
+    auto has_moved = routing_key(request) != any_key && !owner().accepts(routing_key(request), {});
     if ((leads && !has_moved) || !request.forward || !parts_.forwarder || !works())
       return handle();
     suspect_leader();
