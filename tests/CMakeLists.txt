@@ -15,13 +15,13 @@ endif()
 add_library(kommander_test_main OBJECT main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 
-# kommander_join(<variable> <program> <file>...): returns sources that include these test files, eight each. The compiler then
+# kommander_join(<variable> <program> <file>...): returns sources that include these test files, 16 each. The compiler then
 # instantiates their common templates once, which halves its time. Each test file gets a namespace of its own, so all their
 # headers come first.
 function(kommander_join result program)
   set(joined "")
   while(ARGN)
-    list(SUBLIST ARGN 0 8 files)
+    list(SUBLIST ARGN 0 16 files)
     list(REMOVE_ITEM ARGN ${files})
     set(headers "")
     set(bodies "")
