@@ -1,11 +1,11 @@
 # Faster builds with what is installed: ccache keeps compiled files, mold links. Neither is required.
 
 # ccache finds a file again in another checkout as well: paths count relative to the checkout, and precompiled headers by
-# their content. In its depend mode, a miss costs no second run of the preprocessor.
+# their content. Its depend mode would prevent this, because the files of a unity build contain absolute paths.
 find_program(KOMMANDER_CCACHE ccache)
 if(KOMMANDER_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+      env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${KOMMANDER_CCACHE}")
 endif()
 
