@@ -59,7 +59,7 @@ void ticket_table::commit(const entry& x) {
   ticket.decide_before = decide_before;
   ticket.key_hash = key_hash > key_hash_max ? any_key : static_cast<std::uint32_t>(key_hash);
   auto payload = x.payload.slice(x.payload.size() - in.remaining(), in.remaining());
-  ticket.entries.push_back({x.type, std::move(payload), x.origin});
+  ticket.entries.push_back({x.type, payload.compacted(), x.origin}); // outlives the frame or the read
   open_bytes_ += weight_of(ticket.entries.back());
 }
 

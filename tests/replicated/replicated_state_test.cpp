@@ -538,3 +538,14 @@ CAF_TEST(the state machine keeps data that the application moves) {
   release.without_data = true;
   CAF_CHECK(!x.source.commit({control(release)}).deliver);
 }
+
+CAF_TEST(an undecided ticket does not keep the buffer of its neighbours alive) {
+  auto own = prepare(0, text("p"));
+  const bytes buffer{std::string{own.view()} + std::string(1000, 'n')};
+  entry prepared{log_index{1}, raft_term{1}, {5, 1}, entry_kind::prepared, "t", buffer.slice(0, own.size())};
+  ticket_table tickets;
+  tickets.commit(prepared);
+  const auto& kept = tickets.open().at(prepared.time).entries.at(0).payload;
+  CAF_CHECK(kept == text("p"));
+  CAF_CHECK(kept.data() != buffer.data() + own.size() - 1);
+}
