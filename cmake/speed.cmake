@@ -14,15 +14,15 @@ if(KOMMANDER_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
-# kommander_compile_together(<target> [MOST <files>]): compiles the sources of a folder in groups, 10 files each unless told
-# otherwise. Headers and templates are then read once a group: the library takes a fifth of the time. A folder's files share
+# kommander_compile_together(<target> [MOST <files>] [ACROSS_FOLDERS]): compiles the sources of a folder in groups, 10 files
+# each unless told otherwise. Headers and templates are then read once a group: the library takes a fifth of the time. A folder's files share
 # one anonymous namespace because of that. -DKOMMANDER_SINGLE_FILES=ON compiles each file by itself.
 option(KOMMANDER_SINGLE_FILES "Compile each source file by itself" OFF)
 function(kommander_compile_together target)
   if(KOMMANDER_SINGLE_FILES)
     return()
   endif()
-  cmake_parse_arguments(PARSE_ARGV 1 together "" "MOST" "")
+  cmake_parse_arguments(PARSE_ARGV 1 together "ACROSS_FOLDERS" "MOST" "")
   if(NOT together_MOST)
     set(together_MOST 10)
   endif()
@@ -32,6 +32,9 @@ function(kommander_compile_together target)
     cmake_path(RELATIVE_PATH name BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
     get_filename_component(folder "${name}" DIRECTORY)
     string(REGEX REPLACE "/actor$" "" folder "${folder}") # the handlers of a typed actor belong to it
+    if(together_ACROSS_FOLDERS)
+      set(folder ${target})
+    endif()
     string(MAKE_C_IDENTIFIER "${folder}" folder)
     math(EXPR count_${folder} "0${count_${folder}} + 1")
     math(EXPR number "(${count_${folder}} - 1) / ${together_MOST}")

@@ -15,12 +15,12 @@ endif()
 add_library(kommander_test_main OBJECT main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 
-# kommander_join(<variable> <program> <file>...): returns sources that include these test files, 16 each. The compiler then
-# instantiates their common templates once, which halves its time. Each test file gets a namespace of its own, so all their
-# headers come first.
-function(kommander_join result program)
+# kommander_join(<variable> <program> <helpers> <file>...): returns sources that include these test files, 16 each. The compiler
+# then instantiates their common templates once, which halves its time. Each test file gets a namespace of its own, so all their
+# headers come first. The last source ends with the list <helpers>: the program's files without tests.
+function(kommander_join result program helpers)
   set(joined "")
-  while(ARGN)
+  while(ARGN OR helpers)
     list(SUBLIST ARGN 0 16 files)
     list(REMOVE_ITEM ARGN ${files})
     set(headers "")
@@ -34,6 +34,12 @@ function(kommander_join result program)
       string(MAKE_C_IDENTIFIER "${file}" scope)
       string(APPEND bodies "#undef CAF_SUITE\nnamespace ${scope} {\n#include \"${file}\"\n}\n")
     endforeach()
+    while(helpers AND NOT ARGN)
+      list(POP_FRONT helpers file)
+      cmake_path(ABSOLUTE_PATH file NORMALIZE)
+      cmake_path(RELATIVE_PATH file BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
+      string(APPEND bodies "#include \"${file}\"\n")
+    endwhile()
     list(LENGTH joined number)
     file(CONFIGURE OUTPUT "${program}_${number}.cpp" CONTENT "@headers@@bodies@" @ONLY)
     list(APPEND joined "${CMAKE_CURRENT_BINARY_DIR}/${program}_${number}.cpp")
@@ -41,19 +47,21 @@ function(kommander_join result program)
   set(${result} ${joined} PARENT_SCOPE)
 endfunction()
 
-# kommander_tests(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [REAL_TIME] [OPTIMIZED])
+# kommander_tests(<name> SOURCES <file>... [LINK <target>...] [TIMEOUT <seconds>] [READS_CHECKOUT] [REAL_TIME] [OPTIMIZED]
+#                 [SINGLE_FILES])
 # Builds the program test-<name>, and registers each CAF_SUITE of its sources with CTest. CAF exits 0 when a suite's name
 # matches nothing, hence the expression that fails a run without tests. What a program runs besides itself becomes its
 # dependency, so that `sh tests/run.sh <suite>` builds just what it needs. READS_CHECKOUT defines KOMMANDER_SOURCE_DIR; the other
 # programs do without, because ccache cannot share a file whose compilation names the checkout.
 # The tests are compiled without optimization, unless they say OPTIMIZED. The library is always optimized.
+# The files are compiled together, unless they say SINGLE_FILES.
 # LINK decides how run.sh treats the suites:
 #   core       links the cores, not the actors: runs under sanitizers in every CI run
 #   real_time  links the actors or the process harness, or says REAL_TIME: gets the processors first.
 #              A folder of suites in virtual time sets `kommander_virtual_time`; there, only REAL_TIME counts
 #   shared     the rest
 function(kommander_tests name)
-  cmake_parse_arguments(PARSE_ARGV 1 tests "READS_CHECKOUT;REAL_TIME;OPTIMIZED" "TIMEOUT" "SOURCES;LINK")
+  cmake_parse_arguments(PARSE_ARGV 1 tests "READS_CHECKOUT;REAL_TIME;OPTIMIZED;SINGLE_FILES" "TIMEOUT" "SOURCES;LINK")
   if(NOT tests_LINK)
     set(tests_LINK kommander)
   endif()
@@ -66,11 +74,13 @@ function(kommander_tests name)
 
   set(suites "")
   set(joinable "")
+  set(helpers "")
   set(test_files ${tests_SOURCES})
   list(FILTER test_files INCLUDE REGEX "\\.cpp$")
   foreach(file IN LISTS test_files)
     file(STRINGS "${file}" suite REGEX "^#define CAF_SUITE ")
     if(NOT suite AND NOT file MATCHES "_test\\.cpp$")
+      list(APPEND helpers "${file}")
       continue()
     elseif(NOT suite MATCHES "^#define CAF_SUITE ([a-z0-9_]+)$")
       message(FATAL_ERROR "${file} must name its suite in one line: #define CAF_SUITE name")
@@ -82,10 +92,11 @@ function(kommander_tests name)
       list(APPEND joinable "${file}")
     endif()
   endforeach()
-  list(LENGTH joinable count)
-  if(count GREATER 1 AND NOT KOMMANDER_SINGLE_FILES)
-    list(REMOVE_ITEM tests_SOURCES ${joinable})
-    kommander_join(joined ${name} ${joinable})
+  set(together ${joinable} ${helpers})
+  list(LENGTH together count)
+  if(count GREATER 1 AND NOT KOMMANDER_SINGLE_FILES AND NOT tests_SINGLE_FILES)
+    list(REMOVE_ITEM tests_SOURCES ${together})
+    kommander_join(joined ${name} "${helpers}" ${joinable})
     list(PREPEND tests_SOURCES ${joined})
   endif()
 

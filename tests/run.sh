@@ -141,7 +141,7 @@ of_kind() {
 }
 say "Running in build/$preset"
 # shellcheck disable=SC2046  # a list of words
-run_side_by_side 5 $(($(nproc) + 2)) $(of_kind "core|shared") & # the suites of RocksDB also wait
+run_side_by_side 5 $(($(nproc) + 4)) $(of_kind "core|shared") & # the three long suites of RocksDB mostly wait
 # shellcheck disable=SC2046
 run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time) &
 wait

@@ -4,6 +4,7 @@ add_library(cluster_fixture OBJECT journal.cpp virtual_cluster.cpp)
 target_link_libraries(cluster_fixture PRIVATE kommander_flags PUBLIC kommander)
 target_include_directories(cluster_fixture PUBLIC "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(cluster_fixture actor_test)
+kommander_compile_together(cluster_fixture)
 
 # Clusters of applications that keep data by key, and one that keeps and exports its state.
 add_library(keyed_fixture OBJECT keyed_cluster.cpp keyed_store.cpp)
@@ -12,6 +13,7 @@ foreach(fixture keyed_fixture vault_fixture)
   target_link_libraries(${fixture} PRIVATE kommander_flags PUBLIC kommander)
   target_include_directories(${fixture} PUBLIC "${PROJECT_SOURCE_DIR}")
   kommander_compile_as(${fixture} actor_test)
+  kommander_compile_together(${fixture})
 endforeach()
 
 kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_test.cpp balance_test.cpp bank_test.cpp

@@ -11,11 +11,11 @@ namespace kommander::test {
 namespace {
 
 constexpr auto step_time = std::chrono::milliseconds{10};
-constexpr std::uint64_t answer_steps = 100; ///< Time after which a request without an answer fails.
-constexpr std::uint64_t late_steps = 600;
-constexpr std::uint64_t rest_steps = 20'000;
+constexpr std::uint64_t answer_steps_max = 100; ///< Time after which a request without an answer fails.
+constexpr std::uint64_t late_steps_max = 600;
+constexpr std::uint64_t rest_steps_max = 20'000;
 constexpr std::uint64_t close_enough = 10;
-constexpr std::size_t partitions_wanted = 5;
+constexpr std::size_t groups_wanted = 5;
 
 template <class Container, class Value>
 bool holds(const Container& all, const Value& value) {
@@ -53,7 +53,7 @@ roster_report model_roster::run(std::uint64_t steps) {
   for (auto& [id, x] : nodes_)
     if (!x.core)
       start(id);
-  while (!rests() && report_.wrong.empty() && now_ < steps + rest_steps)
+  while (!rests() && report_.wrong.empty() && now_ < steps + rest_steps_max)
     step();
   if (!rests())
     fail("it does not come to rest: " + text_of(state_.map().roster) + groups_as_text());
@@ -96,7 +96,7 @@ void model_roster::at(std::uint64_t step, std::function<void()> what) {
 }
 
 std::uint64_t model_roster::draw_delay() {
-  return random_.between(1, faulty_ && random_.chance(lateness_) ? late_steps : 5);
+  return random_.between(1, faulty_ && random_.chance(lateness_) ? late_steps_max : 5);
 }
 
 void model_roster::later(const std::function<void()>& what) {
@@ -242,7 +242,7 @@ void model_roster::send(node_id from, const duty_request& request, bool places) 
     });
   else
     later([=, this] { arrive(me, request.what); });
-  at(now_ + answer_steps, [=, this] {
+  at(now_ + answer_steps_max, [=, this] {
     if (std::holds_alternative<group_request>(request.what))
       deliver(me, group_report{status::proposal_timeout, {}, "", false, {}, {}, {}});
     else if (std::holds_alternative<leader_load_request>(request.what))
@@ -322,7 +322,7 @@ void model_roster::applied(const member_change& change) {
     if (const auto* p = state_.map().find(id); p != nullptr && p->placement.is_placed())
       continue;
     auto found = y.close_at.find(change.node);
-    auto lately = now_ - std::min(now_, late_steps + 2 * answer_steps);
+    auto lately = now_ - std::min(now_, late_steps_max + 2 * answer_steps_max);
     auto was_close = y.leader == change.node || (found != y.close_at.end() && found->second >= lately);
     if (!was_close && y.created < lately) // a leader may not have known of a newer one
       fail("node " + to_string(change.node) + " is promoted, and has not caught up in partition " + to_string(id));
@@ -339,7 +339,7 @@ void model_roster::applied(const map_place& move) {
     return;
   for (auto node : where.replicas) {
     auto found = y.close_at.find(node);
-    auto lately = now_ - std::min(now_, late_steps + 2 * answer_steps);
+    auto lately = now_ - std::min(now_, late_steps_max + 2 * answer_steps_max);
     if (!holds(where.former, node) && y.leader != node && (found == y.close_at.end() || found->second < lately))
       fail("node " + to_string(node) + " is to vote in partition " + to_string(move.partition)
            + ", and has not caught up");
@@ -458,7 +458,7 @@ void model_roster::step_users() {
     draw_replication();
   } else if (random_.chance(0.8)) {
     draw_member_change();
-  } else if (groups_.size() <= partitions_wanted) {
+  } else if (groups_.size() <= groups_wanted) {
     apply(map_create{});
   } else {
     map_begin x;

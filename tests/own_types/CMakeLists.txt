@@ -1,5 +1,6 @@
-# With the alias, no precompiled header includes the library before the application's types.
-kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME)
+# With the alias, no precompiled header includes the library before the application's types. The two files include
+# both in different orders.
+kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME SINGLE_FILES)
 if(kommander_caf STREQUAL "v1")
   kommander_tests(caf_registry SOURCES registry_test_v1.cpp)
 endif()

@@ -10,12 +10,12 @@ namespace kommander::scripts {
 namespace {
 
 constexpr partition_id script_partition{1};
-using words = std::vector<std::string>;
+using word_list = std::vector<std::string>;
 
 /// Arguments of a command.
 class arguments {
 public:
-  explicit arguments(words xs) : words_{std::move(xs)} {
+  explicit arguments(word_list xs) : words_{std::move(xs)} {
     // nop
   }
 
@@ -44,8 +44,8 @@ public:
     return true;
   }
 
-  words rest() {
-    words result{words_.begin() + static_cast<std::ptrdiff_t>(position_), words_.end()};
+  word_list rest() {
+    word_list result{words_.begin() + static_cast<std::ptrdiff_t>(position_), words_.end()};
     position_ = words_.size();
     return result;
   }
@@ -56,7 +56,7 @@ public:
   }
 
 private:
-  words words_;
+  word_list words_;
   std::size_t position_ = 0;
 };
 
@@ -225,7 +225,7 @@ void complete(cluster& target, arguments& args, work what) {
 void propose(cluster& target, arguments& args) {
   auto node = args.next_node();
   std::size_t size = 0;
-  words names;
+  word_list names;
   for (const auto& word : args.rest())
     if (word.starts_with("size="))
       size = number_of(word.substr(5), "size");
@@ -280,7 +280,7 @@ void for_nodes(cluster& target, arguments& args, F f) {
     f(args.next_node());
 }
 
-using command = std::function<void(cluster&, arguments&)>;
+using command_handler = std::function<void(cluster&, arguments&)>;
 
 /// `ask node [follower]`: a read that only the leader may answer, or any replica.
 void ask(cluster& target, arguments& args) {
@@ -289,8 +289,8 @@ void ask(cluster& target, arguments& args) {
 }
 
 // A long function, because it is a table.
-const std::map<std::string, command, std::less<>>& commands() {
-  static const std::map<std::string, command, std::less<>> table{
+const std::map<std::string, command_handler, std::less<>>& commands() {
+  static const std::map<std::string, command_handler, std::less<>> table{
     {"nodes", add_nodes},
     {"crash",
      [](cluster& c, arguments& a) {
