@@ -134,14 +134,15 @@ fi
 logs="$root/build/$preset/test-logs"
 mkdir -p "$logs"
 rm -f "$logs"/*.count
-# of_kind <pattern>: those of $suites, the longest first.
+# of_kind <pattern> [<option of sort>]: those of $suites, the longest first.
 of_kind() {
   printf '%s\n' $suites | awk -v kind="$1" 'NR == FNR { wanted[$1]; next } $1 in wanted && $2 ~ kind' - "$table" \
-    | sort -s -k 3nr | cut -d ' ' -f 1
+    | sort -s -k 3nr ${2:+"$2"} | cut -d ' ' -f 1
 }
 say "Running in build/$preset"
+# The long suites of RocksDB mostly wait. Their names begin with "wal", so the reverse order starts them early.
 # shellcheck disable=SC2046  # a list of words
-run_side_by_side 5 $(($(nproc) + 4)) $(of_kind "core|shared") & # the three long suites of RocksDB mostly wait
+run_side_by_side 5 $(($(nproc) + 2)) $(of_kind "core|shared" -k1r) &
 # shellcheck disable=SC2046
 run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time) &
 wait
