@@ -45,6 +45,8 @@ foreach(kind core actor core_test actor_test)
     endif()
   endif()
   target_precompile_headers(kommander_precompiled_${kind} PRIVATE ${headers_${kind}})
+  set_property(TARGET kommander_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER
+               sh "${PROJECT_SOURCE_DIR}/cmake/compile_with_checksum.sh" ${CMAKE_CXX_COMPILER_LAUNCHER})
 endforeach()
 add_library(kommander_unoptimized INTERFACE)
 target_compile_options(kommander_unoptimized INTERFACE -O0)
