@@ -110,7 +110,7 @@ CAF_TEST(without the balancer no leader moves) {
   balanced_cluster x{1, false};
   x.gather_on(1);
   x.scheduler.run_for(60s);
-  CAF_CHECK_EQUAL(x.counts().at(1), std::size_t{partitions});
+  CAF_CHECK(x.counts().at(1) == partitions);
 }
 
 CAF_TEST(no leader moves while a node is dead and the node leads again after its return ) {

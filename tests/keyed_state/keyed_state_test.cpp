@@ -121,9 +121,9 @@ CAF_TEST(a split moves the data with their keys) {
     auto owner = map.route(route_key(key))->id;
     moved += owner == one ? 0 : 1;
     CAF_CHECK(write(key, "second", owner) == status::success);
-    CAF_CHECK_EQUAL(x.get<query_result>(3, query{owner, bytes{key}}).answer.view(), "first second ");
+    CAF_CHECK(x.get<query_result>(3, query{owner, bytes{key}}).answer.view() == "first second ");
     auto other = owner == one ? done.partition : one;
-    CAF_CHECK_EQUAL(x.get<query_result>(3, query{other, bytes{key}}).answer.view(), "");
+    CAF_CHECK(x.get<query_result>(3, query{other, bytes{key}}).answer.view() == "");
   }
   CAF_CHECK(moved > 5 && moved < 45);
 }

@@ -81,7 +81,7 @@ CAF_TEST(a start that was refused leaves no name in an unused log) {
   CAF_REQUIRE(log->set_metadata(first_members_key, to_string(first))); // it was about to found a cluster of its own
   CAF_REQUIRE(forget_refused_start(*log, n2, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n2), n2));
-  CAF_CHECK_EQUAL(*log->get_metadata(first_members_key), "");
+  CAF_CHECK(*log->get_metadata(first_members_key) == "");
   CAF_REQUIRE(log->set_metadata(first_members_key, std::string{joined_later})); // it was about to join
   CAF_REQUIRE(forget_refused_start(*log, n1, "shop"));
   CAF_CHECK(is_same_node(bound(*log, n1), n1));
@@ -123,14 +123,14 @@ CAF_TEST(the starts from a disk are counted) {
     CAF_CHECK_EQUAL(start->number, expected);
     CAF_CHECK_EQUAL(start->values.size(), expected);
   }
-  CAF_CHECK_EQUAL(count_start(*new_log())->number, 1u);
+  CAF_CHECK(count_start(*new_log())->number == 1u);
 }
 
 CAF_TEST(a log belongs to no cluster until one is written) {
   auto log = new_log();
-  CAF_CHECK_EQUAL(*read_cluster(*log), 0u);
+  CAF_CHECK(*read_cluster(*log) == 0u);
   CAF_REQUIRE(write_cluster(*log, 0xa1));
-  CAF_CHECK_EQUAL(*read_cluster(*log), 0xa1u);
+  CAF_CHECK(*read_cluster(*log) == 0xa1u);
 }
 
 CAF_TEST(a node does not start after the loss of its vote) {

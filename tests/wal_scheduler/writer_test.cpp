@@ -208,7 +208,7 @@ CAF_TEST(a value of the node is stored before it is answered) {
   send_metadata("color", "blue");
   run();
   CAF_CHECK(*stored == (strings{"color: ", "color: "}));
-  CAF_CHECK_EQUAL(*log().get_metadata("color"), "blue");
+  CAF_CHECK(*log().get_metadata("color") == "blue");
 }
 
 CAF_TEST(a write before a value of the node is not delayed) {
