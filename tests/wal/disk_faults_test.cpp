@@ -5,6 +5,8 @@
 
 #include <sys/resource.h>
 
+#include <mutex>
+
 #include "tests/wal/failing_disk.hpp"
 #include "tests/wal/support.hpp"
 #include "wal/rocksdb/rocksdb_wal.hpp"
@@ -148,6 +150,7 @@ public:
 private:
   template <class F>
   rocksdb::IOStatus crowded(F open) {
+    std::lock_guard guard{mutex_}; // otherwise a second thread may take the limit 0 for the usual one, and restore it
     if (!is_crowded || tries_++ % 3 == 2)
       return open();
     rlimit limit{};
@@ -160,7 +163,8 @@ private:
     return result;
   }
 
-  std::atomic<int> tries_{0};
+  std::mutex mutex_;
+  int tries_ = 0;
 };
 
 } // namespace
