@@ -1,9 +1,22 @@
 #include "actors/swim/member_list.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 namespace kommander {
+
+namespace {
+
+/// Returns the result of `find` for a node that must be a member.
+template <class Member>
+Member& existing(Member* found) {
+  if (found == nullptr)
+    throw std::out_of_range{"the failure detector looked for a node that is no member"};
+  return *found;
+}
+
+} // namespace
 
 std::vector<node_id> member_list::set(const std::vector<node_id>& members, time_point now, swim_random& random) {
   std::vector<node_id> wanted{members};
@@ -118,7 +131,7 @@ void member_list::enter(swim_member& member, liveness state, time_point now) {
 std::vector<rumour> member_list::expire(const swim_time& now) {
   std::vector<rumour> result;
   std::erase_if(suspects_, [&](node_id id) {
-    auto& member = *find(id);
+    auto& member = existing(find(id));
     if (member.doubt->deadline() > now.lived)
       return false;
     bury(member, member.incarnation, now.now);
@@ -129,7 +142,7 @@ std::vector<rumour> member_list::expire(const swim_time& now) {
 }
 
 rumour member_list::belief(node_id id) const {
-  return find(id)->belief();
+  return existing(find(id)).belief();
 }
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
@@ -159,7 +172,7 @@ node_id member_list::watched() const noexcept {
 node_id member_list::next_accused() {
   for (std::size_t i = 0; i < suspects_.size(); ++i) {
     auto id = suspects_[++next_accused_ % suspects_.size()];
-    if (find(id)->doubt->is_accuser(self_))
+    if (existing(find(id)).doubt->is_accuser(self_))
       return id;
   }
   return {};

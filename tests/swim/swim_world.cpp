@@ -140,10 +140,8 @@ void swim_world::transmit(std::size_t index, swim_packet&& x) {
 
 void swim_world::compare(std::size_t index, const liveness_view_ptr& view) {
   auto before = std::exchange(nodes_[index].view, view);
-  for (std::size_t i = 0; i < view->nodes.size(); ++i) {
-    const auto& x = view->nodes[i];
-    auto has_same_position = before && i < before->nodes.size() && before->nodes[i].node == x.node;
-    const auto* y = has_same_position ? &before->nodes[i] : before ? before->find(x.node) : nullptr;
+  for (const auto& x : view->nodes) {
+    const auto* y = before ? before->find(x.node) : nullptr;
     if (y != nullptr ? y->state == x.state : x.state == liveness::alive)
       continue;
     turns_.push_back({now_, node_id{index + 1}, x.node, x.state, is_reachable(index_of(x.node))});
