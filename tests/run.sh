@@ -141,11 +141,17 @@ of_kind() {
 }
 say "Running in build/$preset"
 # The long suites of RocksDB mostly wait. Their names begin with "wal", so the reverse order starts them early.
-# shellcheck disable=SC2046  # a list of words
-run_side_by_side 5 $(($(nproc) + 2)) $(of_kind "core|shared" -k1r) &
-# shellcheck disable=SC2046
-run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time) &
-wait
+computing=$(of_kind "core|shared" -k1r)
+# shellcheck disable=SC2046,SC2086  # lists of words
+if [ "$kind" = sanitize ] && [ -n "$named" ]; then
+  # With sanitizers, the suites in real time fill the processors. A simulator beside them would reach its timeout.
+  run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time)
+  run_side_by_side 0 "$(nproc)" $computing
+else
+  run_side_by_side 5 $(($(nproc) + 2)) $computing &
+  run_side_by_side 0 $(($(nproc) + 2)) $(of_kind real_time) &
+  wait
+fi
 
 passed=0
 failed=0
