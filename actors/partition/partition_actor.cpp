@@ -188,6 +188,8 @@ void partition_impl::on_tick() {
         core_.step(peer_suspected_input{peer});
   expire_tickets();
   watch_disk();
+  if (disk_.ask_for_probe())
+    step(disk_probe_input{});
   watch_machine();
   watch_for_hang();
   report_missing();

@@ -9,7 +9,8 @@
 namespace kommander {
 
 /// The disk is stalled when a write has taken `stall_timeout`, even if it has not ended. The disk counts as fast again
-/// after several fast writes in a row, or after a long time without writes.
+/// after several fast writes in a row, or after a long time without writes. An idle partition asks for probes: writes that
+/// only measure the disk.
 class disk_watch {
 public:
   /// Number of fast writes in a row that end a stall.
@@ -18,6 +19,8 @@ public:
   static constexpr int quick_part = 4;
   /// Number of timeouts without writes that end a stall.
   static constexpr int idle_timeouts = 10;
+  /// Maximum number of probes per stall, so that a partition on a slow disk can become quiescent.
+  static constexpr unsigned probes_max = 2 * quick_writes;
 
   explicit disk_watch(duration stall_timeout) noexcept : stall_timeout_{stall_timeout} {}
 
@@ -57,6 +60,16 @@ public:
     return std::exchange(reported_, stalled_) != stalled_;
   }
 
+  /// True if the owner must step a `disk_probe_input`. Call this once per tick, after `look`.
+  bool ask_for_probe() noexcept {
+    if (!stalled_)
+      probes_ = 0;
+    if (!stalled_ || !pending_.empty() || probes_ == probes_max)
+      return false;
+    ++probes_;
+    return true;
+  }
+
   [[nodiscard]] bool stalled() const noexcept {
     return stalled_;
   }
@@ -88,6 +101,7 @@ private:
   time_point slow_ended_{}; ///< End of the last slow write.
   time_point last_ended_{}; ///< End of the last write.
   unsigned quick_ = 0;      ///< Fast writes since the last slow one.
+  unsigned probes_ = 0;     ///< Probes during the present stall.
   bool stalled_ = false;
   bool reported_ = false; ///< Last reported state.
 };

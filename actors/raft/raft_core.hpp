@@ -117,6 +117,9 @@ struct disk_input {
   bool stalled = false;
 };
 
+/// Asks for a write that changes nothing, to measure a stalled disk.
+struct disk_probe_input {};
+
 /// The state machine hangs, or answers again; see machine_watch.hpp.
 struct machine_input {
   bool hangs = false;
@@ -262,6 +265,7 @@ public:
   void step(const read_input& input);
   void step(const peer_suspected_input& input);
   void step(const disk_input& input);
+  void step(const disk_probe_input& input);
   void step(const machine_input& input);
   void step(maintenance_input input);
   void step(const write_pressure_input& input);
@@ -432,6 +436,7 @@ private:
   void campaign();
   bool ask_again();
   void ask_for_vote(node_id voter);
+  void campaign_as_successor();
   void start_pre_vote();
   void start_election(bool transfer);
   void count_votes();

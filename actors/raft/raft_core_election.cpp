@@ -300,9 +300,17 @@ void raft_core::on(const raft_message& message, const vote_reply& reply) {
 }
 
 void raft_core::on(const raft_message& message, const timeout_now&) {
-  const auto* self = std::get_if<follower>(&role_);
+  auto* self = std::get_if<follower>(&role_);
   // Only the leader of the term may request it, after it has checked that this log is complete (thesis, section 3.10).
-  if (self != nullptr && self->leader == message.from && may_campaign() && !disk_.is_impaired())
+  if (self == nullptr || self->leader != message.from)
+    return;
+  if (disk_.stalled)
+    self->campaign_until = now_ + options_.election_timeout_min;
+  campaign_as_successor();
+}
+
+void raft_core::campaign_as_successor() {
+  if (may_campaign() && !disk_.is_impaired())
     start_election(true);
 }
 

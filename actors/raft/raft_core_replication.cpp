@@ -40,6 +40,8 @@ void raft_core::on(const raft_message& message, const append_request& request) {
   take_entries(request);
   if (has_failed())
     return;
+  if (auto* self = std::get_if<follower>(&role_); self != nullptr && !request.entries.empty())
+    self->campaign_until = time_point{}; // the leader accepts proposals again
   auto last = request.previous.index + request.entries.size();
   matched_ = std::max(matched_, last);
   advance_commit(std::min(request.commit, last));

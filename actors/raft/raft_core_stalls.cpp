@@ -5,6 +5,9 @@
 // not campaign until its disk is fast again, or until the group has had no leader for several election timeouts: a slow
 // leader is better than none. A leader that was elected in this way keeps the leadership.
 //
+// A shared disk stalls on all nodes at once. The successor then cannot campaign, and the leader accepts no proposals, so no
+// write shows the end of the stall. Therefore the owner asks for probes, and the successor campaigns when its disk recovers.
+//
 // A node with a hanging state machine commits, but answers no caller. It hands over in the same way, but only if the
 // state machine of another voter answers. The other nodes have an election timeout to detect a hanging state machine.
 //
@@ -40,8 +43,11 @@ void raft_core::step(const disk_input& input) {
   disk_.leader_heard = now_;
   auto* self = std::get_if<leader>(&role_);
   if (self == nullptr) {
-    if (input.stalled && !std::holds_alternative<follower>(role_))
+    const auto* successor = std::get_if<follower>(&role_);
+    if (input.stalled && successor == nullptr)
       become_follower(state_.current_term, node_id{}); // a candidacy from before the stall must not win now
+    else if (successor != nullptr && now_ < successor->campaign_until)
+      campaign_as_successor();
     return;
   }
   if (!input.stalled) {
@@ -51,6 +57,12 @@ void raft_core::step(const disk_input& input) {
     self->hand_over_until = now_ + options_.election_timeout_max;
     transfer_if_stalled(*self);
   }
+}
+
+/// No message waits for this write, because the term and the vote remain the same.
+void raft_core::step(const disk_probe_input&) {
+  if (!has_failed())
+    out_.state = state_;
 }
 
 void raft_core::step(const machine_input& input) {

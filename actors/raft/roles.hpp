@@ -19,6 +19,8 @@ struct follower {
   duration election_timeout{0};
   bool quiesced = false;       ///< True if the leader has made this follower quiescent, so that it has no timer.
   unsigned repeated_votes = 0; ///< Number of votes that were requested again, without a leader in between.
+  /// End of the time in which the leader's request to campaign waits for a stalled disk. 0: no request.
+  time_point campaign_until{};
 };
 
 /// Answers to a campaign.

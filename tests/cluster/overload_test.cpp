@@ -66,8 +66,10 @@ CAF_TEST(a leader with a stalled disk transfers leadership until its disk recove
     CAF_CHECK(next != slow);
     CAF_CHECK_EQUAL(count(*events, "disk_stalled 1"), 1u);
     CAF_CHECK(status_of(cluster, slow).load.disk_stalled);
-    // It is the only candidate for the transfer, and refuses it.
-    CAF_CHECK(hand_to(cluster, next, slow) == status::proposal_timeout);
+    // It is the only candidate for the transfer, and refuses it. Its next probe stalls as well.
+    auto transfer = cluster.ask<operation_result>(cluster.node(next), transfer_leadership{p, node_id{slow}});
+    disks.stall(slow, [&] { return transfer->done(); });
+    CAF_CHECK(cluster.await(transfer).code == status::proposal_timeout);
     for (auto i = 0; i < 5; ++i)
       cluster.propose_surely(p, "quick");
     cluster.check_replicas();
@@ -77,6 +79,32 @@ CAF_TEST(a leader with a stalled disk transfers leadership until its disk recove
     cluster.check_replicas();
     CAF_CHECK_EQUAL(count(*events, "disk_stalled 1"), 1u);
   }
+}
+
+CAF_TEST(a short stall of all disks ends with a transfer and not with a group without a leader) {
+  cluster_options options;
+  options.adjust = [](raft_config& x) {
+    x.start_election_timeout = raft_config{}.start_election_timeout;
+    x.end_election_timeout = raft_config{}.end_election_timeout;
+  };
+  virtual_cluster cluster{options};
+  stalling_disks disks{cluster, 3};
+  cluster.start_all();
+  cluster.propose_surely(p, "before");
+  cluster.check_replicas();
+  auto first = cluster.leader_of(p);
+  auto events = {cluster.listen(1), cluster.listen(2), cluster.listen(3)};
+  auto all_stall = [&] {
+    return std::ranges::all_of(events, [](const auto& lines) { return count(*lines, "disk_stalled 1") == 1; });
+  };
+  for (std::size_t node = 1; node <= 3; ++node)
+    disks.stall(node, all_stall);
+  CAF_CHECK(cluster.propose(first, p, "during").code == status::success);
+  CAF_CHECK(all_stall());
+  cluster.scheduler.run_for(raft_config{}.start_election_timeout); // no timer has started an election yet
+  auto leads = [&](std::size_t node) { return cluster.propose(node, p, "after").code == status::success; };
+  CAF_CHECK(leads(1) || leads(2) || leads(3));
+  cluster.check_replicas();
 }
 
 CAF_TEST(a single leader continues when its disk stalls) {

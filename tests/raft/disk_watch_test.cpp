@@ -116,6 +116,33 @@ CAF_TEST(a stalled disk recovers after a long time without writes) {
   CAF_CHECK(!watch.stalled());
 }
 
+CAF_TEST(a stalled disk gets probes while no write is open and until it recovers) {
+  CAF_CHECK(!watch.ask_for_probe());
+  begin();
+  CAF_CHECK(pass(1000));
+  CAF_CHECK(!watch.ask_for_probe());
+  end();
+  for (unsigned i = 0; i < disk_watch::quick_writes; ++i) {
+    CAF_CHECK(watch.ask_for_probe());
+    write_in(10);
+  }
+  CAF_CHECK(!watch.stalled());
+  CAF_CHECK(!watch.ask_for_probe());
+}
+
+CAF_TEST(each stall gets a limited number of probes) {
+  for (auto stall = 0; stall < 2; ++stall) {
+    write_in(2000);
+    for (unsigned i = 0; i < disk_watch::probes_max; ++i) {
+      CAF_CHECK(watch.ask_for_probe());
+      write_in(500);
+    }
+    CAF_CHECK(!watch.ask_for_probe());
+    CAF_CHECK(pass(10'000));
+    CAF_CHECK(!watch.ask_for_probe());
+  }
+}
+
 CAF_TEST(writes that waited behind a slow one do not end a stall) {
   begin();
   now += milliseconds{990};

@@ -340,6 +340,8 @@ void sim_node::tell_time(replica& x, std::uint64_t tick) {
   if (!x.core->is_quiesced() || context_.settings.ticks_asleep)
     x.core->tick(now);
   watch_disk(x);
+  if (context_.settings.stall_after != 0 && x.watch.ask_for_probe())
+    x.core->step(disk_probe_input{});
   watch_machine(x);
   if (x.core->has_output())
     drain(x, tick, false); // a slow disk delays entries until the next tick at most
