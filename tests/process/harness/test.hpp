@@ -5,7 +5,8 @@
 
 namespace process_test {
 
-/// Runs `test` on a started cluster. An exception fails the test, and the other tests still run.
+/// Runs `test` on a started cluster. An exception fails the test, and the other tests still run. After a failed check, it
+/// prints the last log lines of the servers.
 template <class Test>
 void with_cluster(const cluster_options& options, Test test) {
   try {
@@ -14,6 +15,8 @@ void with_cluster(const cluster_options& options, Test test) {
     client user{servers};
     user.await_all_ready();
     test(servers, user);
+    if (caf::test::engine::current_test()->bad() > 0)
+      CAF_MESSAGE(servers.describe());
   } catch (const std::exception& x) {
     CAF_ERROR(x.what());
   }
@@ -47,13 +50,14 @@ inline bool is_modest(cluster& servers, std::size_t node, std::size_t peer) {
   return bytes > 0 && bytes < peer_bytes + excess_bytes_max;
 }
 
-/// Returns timeouts for tests in which a leader must not change. They are far longer than a busy machine delays a
-/// process.
+/// Returns options for tests in which a leader must not change by itself. The timeouts are far longer than a busy machine
+/// delays a process or a write.
 inline cluster_options patient_options(std::uint32_t partitions) {
   cluster_options result;
   result.partitions = partitions;
   result.election_min = std::chrono::milliseconds{1500};
   result.election_max = std::chrono::milliseconds{3000};
+  result.arguments = {"--enable-leader-balancer=false", "--disk-stall-timeout=30000"};
   return result;
 }
 
