@@ -73,7 +73,7 @@ CAF_TEST(a quick restart causes no death) {
 CAF_TEST(a paused node suspects no other node and is alive afterwards) {
   for (std::size_t n : {2, 3, 10, 50})
     for (auto pause : {milliseconds{700}, milliseconds{3000}, milliseconds{20'000}, milliseconds{120'000}})
-      for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+      for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
         auto options = cluster_of(n, seed);
         options.delay_min = milliseconds{50}; // so that pings are often open
         options.delay_max = milliseconds{150};

@@ -92,7 +92,7 @@ CAF_TEST(a dead node is suspected within two intervals and a timeout and then de
   std::puts("nodes  worst of seeds: first suspected, by all, dead to all (s)");
   for (auto n : sizes) {
     figures worst;
-    for (std::uint64_t seed = 1; seed <= (n > 100 ? 5u : n > 30 ? 10u : 40u); ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(n > 100 ? 5 : n > 30 ? 10 : 40); ++seed) {
       swim_world world{cluster_of(n, seed)};
       world.run_for(seconds{8} + milliseconds{world.random().below(2000)});
       keep_worst(worst, kill_one(world));
@@ -110,7 +110,8 @@ CAF_TEST(a dead node is suspected within two intervals and a timeout and then de
 CAF_TEST(the loss of every tenth packet causes no death) {
   std::puts("nodes seeds  10 simulated minutes each, 10 % loss: beliefs in a suspicion, an hour and node; deaths");
   const std::pair<std::size_t, std::uint64_t> plan[] = {{2, 40}, {3, 60}, {5, 40}, {10, 20}, {30, 8}, {100, 1}};
-  for (auto [n, seeds] : plan) {
+  for (auto [n, full] : plan) {
+    auto seeds = seeds_of(full);
     std::size_t suspicions = 0, deaths = 0;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
       auto options = cluster_of(n, seed);
@@ -128,7 +129,7 @@ CAF_TEST(the loss of every tenth packet causes no death) {
 
 CAF_TEST(dead nodes are found with a loss of every tenth packet) {
   for (std::size_t n : {3, 10, 100})
-    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
       auto options = cluster_of(n, seed);
       options.loss_percent = 10;
       swim_world world{options};

@@ -22,6 +22,15 @@ using namespace kommander;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
+/// Returns the number of seeds for a test. Sanitizers make a run ten times slower, and their errors need no rare seed.
+constexpr std::uint64_t seeds_of(std::uint64_t full) {
+#ifdef __SANITIZE_ADDRESS__
+  return (full + 4) / 5;
+#else
+  return full;
+#endif
+}
+
 struct world_options {
   std::size_t nodes = 3;
   std::uint64_t seed = 1;
