@@ -87,6 +87,16 @@ std::string with_dashes(std::string name) {
   return name;
 }
 
+/// Returns the check of a duration. Its error names the unit, because CAF's configuration has durations like `30s`.
+CLI::Validator milliseconds_within(std::uint64_t low, std::uint64_t high) {
+  CLI::Range range{low, high};
+  auto check = [range](std::string& given) {
+    auto error = range(given);
+    return error.empty() ? error : error + ". Write a number of milliseconds, without a unit.";
+  };
+  return {check, range.get_description()};
+}
+
 void declare_setting(CLI::App& app, const char* option, const kommander::setting_info& setting,
                      kommander::raft_config& raft) {
   std::string text{setting.text};
@@ -98,7 +108,7 @@ void declare_setting(CLI::App& app, const char* option, const kommander::setting
       app
         .add_option_function<std::uint64_t>(
           option, [to](std::uint64_t x) { *to = T{x}; }, text + " In milliseconds.")
-        ->check(CLI::Range(limits.low, limits.high))
+        ->check(milliseconds_within(limits.low, limits.high))
         ->default_str(std::to_string(to->count()));
     } else if constexpr (std::is_enum_v<T>) {
       std::vector<std::string> names;
@@ -199,7 +209,7 @@ void declare_discovery(CLI::App& app, command_line& line, options& out) {
     .add_option_function<std::uint32_t>(
       "--discovery-interval", set_interval,
       "Milliseconds between two look-ups (default: 30000) or announcements (default: 5000)")
-    ->check(CLI::Range(50, 3'600'000));
+    ->check(milliseconds_within(50, 3'600'000));
   app.add_option("--discovery-group", out.multicast.group, "With multicast: address of the group")
     ->capture_default_str();
   app.add_option("--discovery-interface", out.multicast.interface,

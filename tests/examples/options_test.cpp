@@ -242,6 +242,7 @@ CAF_TEST(a log on disk needs a folder) {
 
 CAF_TEST(bad settings and unknown options are refused) {
   refused({"--wal-adapter", "memory", "--heartbeat-interval", "2000"}, {"heartbeat_interval", "2 s"});
+  refused({"--wal-adapter", "memory", "--disk-stall-timeout", "30s"}, {"--disk-stall-timeout", "30s", "milliseconds"});
   refused({"--wal-adapter", "memory", "--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
   refused({"--wal-adapter", "memory", "--initial-cluster-partitions", "0"},
           {"--initial-cluster-partitions", "0", "1 to 100000"});
