@@ -132,8 +132,8 @@ constexpr setting_info table[] = {
   {MEMBER(wal_node_queue_bytes_max), positive, "The same limit for all partitions in bytes."},
   {MEMBER(disk_stall_timeout), timespan,
    "Duration of a write after which a leader hands over to another node. The node leads again after three writes "
-   "within a quarter of this time, or after ten times this time without writes. An idle partition makes such writes "
-   "by itself."},
+   "within a quarter of this time, or ten times this time after the last slow write. An idle partition makes such "
+   "writes by itself."},
   {MEMBER(machine_stall_timeout), timespan,
    "Time without an answer after which a state machine counts as hanging. A leader then hands over to a node with a "
    "state machine that answers, and leads again only after it has caught up."},

@@ -9,7 +9,7 @@
 namespace kommander {
 
 /// The disk is stalled when a write has taken `stall_timeout`, even if it has not ended. The disk counts as fast again
-/// after several fast writes in a row, or after a long time without writes. An idle partition asks for probes: writes that
+/// after several fast writes in a row, or after a long time without a slow write. An idle partition asks for probes: writes that
 /// only measure the disk.
 class disk_watch {
 public:
@@ -17,10 +17,10 @@ public:
   static constexpr unsigned quick_writes = 3;
   /// A write is fast if it ends within the timeout divided by this number.
   static constexpr int quick_part = 4;
-  /// Number of timeouts without writes that end a stall.
-  static constexpr int idle_timeouts = 10;
+  /// Number of timeouts after the last slow write that end a stall.
+  static constexpr int calm_timeouts = 10;
   /// Maximum number of probes per stall, so that a partition on a slow disk can become quiescent.
-  static constexpr unsigned probes_max = 2 * quick_writes;
+  static constexpr unsigned probes_max = 40;
 
   explicit disk_watch(duration stall_timeout) noexcept : stall_timeout_{stall_timeout} {}
 
@@ -35,7 +35,6 @@ public:
       auto since = pending_.front().since;
       auto took = now - since;
       pending_.pop_front();
-      last_ended_ = now;
       if (took >= stall_timeout_) {
         stalled_ = true;
         slow_ = took;
@@ -54,7 +53,7 @@ public:
     if (!pending_.empty() && now - pending_.front().since >= stall_timeout_) {
       stalled_ = true;
       quick_ = 0;
-    } else if (pending_.empty() && now - last_ended_ >= stall_timeout_ * idle_timeouts) {
+    } else if (pending_.empty() && now - slow_ended_ >= stall_timeout_ * calm_timeouts) {
       stalled_ = false;
     }
     return std::exchange(reported_, stalled_) != stalled_;
@@ -99,7 +98,6 @@ private:
   busy_deque<pending> pending_;
   duration slow_{0};        ///< Duration of the last slow write.
   time_point slow_ended_{}; ///< End of the last slow write.
-  time_point last_ended_{}; ///< End of the last write.
   unsigned quick_ = 0;      ///< Fast writes since the last slow one.
   unsigned probes_ = 0;     ///< Probes during the present stall.
   bool stalled_ = false;

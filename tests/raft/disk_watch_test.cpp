@@ -130,12 +130,23 @@ CAF_TEST(a stalled disk gets probes while no write is open and until it recovers
   CAF_CHECK(!watch.ask_for_probe());
 }
 
+CAF_TEST(writes that are neither fast nor slow do not prolong a stall) {
+  write_in(2000);
+  for (auto i = 0; i < 19; ++i) {
+    CAF_CHECK(watch.ask_for_probe());
+    write_in(500);
+  }
+  CAF_CHECK(watch.stalled());
+  write_in(500);
+  CAF_CHECK(!watch.stalled());
+}
+
 CAF_TEST(each stall gets a limited number of probes) {
   for (auto stall = 0; stall < 2; ++stall) {
     write_in(2000);
     for (unsigned i = 0; i < disk_watch::probes_max; ++i) {
       CAF_CHECK(watch.ask_for_probe());
-      write_in(500);
+      write_in(1000);
     }
     CAF_CHECK(!watch.ask_for_probe());
     CAF_CHECK(pass(10'000));
