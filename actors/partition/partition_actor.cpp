@@ -283,6 +283,8 @@ void partition_impl::continue_stop() {
 void partition_impl::answer(caller to, const core_reply& reply) {
   if (pending_ && pending_->id == reply.id && reply.code != status::proposal_timeout)
     pending_.reset(); // the change is in effect, or has failed for certain
+  if (halt_ && halt_->handover == reply.id)
+    halt_->handover = {};
   if (std::holds_alternative<propose_promise>(to) || std::holds_alternative<batch_slot>(to)
       || std::holds_alternative<read_promise>(to))
     return answer_applied(std::move(to), reply);

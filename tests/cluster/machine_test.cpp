@@ -105,6 +105,34 @@ CAF_TEST(a state machine that throws stops only its partition on its node) {
   }
 }
 
+CAF_TEST(an entry that only the state machine of the leader cannot apply is not removed) {
+  for (auto partition : {p, partition_id{0}}) {
+    std::size_t victim = 0;
+    auto make = [&victim](caf::actor_system& system, std::size_t number) {
+      auto apply = [&victim, number](const entry& next) {
+        if (next.payload.view() == "poison" && number == victim)
+          throw std::runtime_error{"a bug of one node"};
+      };
+      return system.spawn([=]() -> state_machine::behavior_type {
+        return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+      });
+    };
+    testing::cluster cluster{make};
+    cluster.start_all();
+    victim = cluster.leader_of(partition);
+    auto ask = [&](auto request) { return cluster.await(cluster.ask<propose_result>(cluster.node(victim), request)); };
+    auto poison = ask(propose{partition, "t", "poison"});
+    CAF_REQUIRE(poison.reason.find("not applied on this node") != std::string::npos);
+    CAF_CHECK(ask(rollback_proposal{partition, poison.ticket}).code == status::proposal_not_found);
+    CAF_CHECK(ask(propose{partition, "t", "after"}).code == status::success);
+    // The same holds if the node gets the leadership back.
+    cluster.scheduler.run_for(1s);
+    CAF_REQUIRE(cluster.call(cluster.leader_of(partition), transfer_leadership{partition, node_id{victim}}).ok());
+    CAF_CHECK(ask(rollback_proposal{partition, poison.ticket}).code == status::proposal_not_found);
+    CAF_CHECK(ask(propose{partition, "t", "later"}).code == status::success);
+  }
+}
+
 CAF_TEST(an entry at which every state machine throws can be removed on all nodes) {
   auto corrected = std::make_shared<bool>(false);
   cluster_options options;

@@ -43,6 +43,8 @@ void partition_impl::take_committed(std::vector<entry> committed) {
     ticket_clock().observe(next->time, at);
     weight += next->weight();
   }
+  if (halt_ && !core_.is_leader() && committed.back().kind == entry_kind::command)
+    note_successor();
   compaction_.committed(committed.size(), weight);
   ahead_bytes_ = delivery_.waiting() > 0 ? ahead_bytes_ + weight : weight;
   if (halt_ && ahead_bytes_ > kept_bytes_max)

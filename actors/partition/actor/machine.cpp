@@ -2,7 +2,7 @@
 // ended, or lacks entries.
 //
 // The partition continues to vote, replicate and commit, so that its log can take the decision to skip the entry. It
-// refuses proposals and reads, and transfers leadership. Partition 0 refuses them too, but still leads.
+// refuses proposals and reads, and transfers leadership. Partition 0 does the same, but its leader still serves the map and the roster.
 #include <algorithm>
 #include <utility>
 
@@ -83,11 +83,24 @@ void partition_impl::watch_machine() {
   if (!partition_ && !halt_ && open_questions_ > 0 && now() - machine_answered_at_ >= parts_.options.proposal_timeout)
     halt_machine(halt_cause::silent,
                  "the state machine of partition 0 does not answer. Partition 0 continues without it");
-  if (!partition_ || !halt_ || !core_.is_leader() || now() < halt_->next_handover)
+  if (!halt_ || !core_.is_leader() || now() < halt_->next_handover)
     return;
   halt_->next_handover = now() + halt_->handover_pause;
   halt_->handover_pause = std::min(2 * halt_->handover_pause, handover_pause_max);
-  step(transfer_input{callers_.add({}), {}});
+  halt_->handover = callers_.add({});
+  step(transfer_input{halt_->handover, {}});
+}
+
+/// True if this leader has not yet offered its leadership to a replica that may have a working state machine.
+bool partition_impl::seeks_successor() {
+  return halt_ && core_.is_leader() && !core_.configurations().current().is_only_voter(parts_.options.self)
+         && (halt_->handover || now() >= halt_->next_handover);
+}
+
+/// Another leader accepts proposals, so its state machine works. If this replica leads again, it hands over at once.
+void partition_impl::note_successor() {
+  halt_->next_handover = now();
+  halt_->handover_pause = handover_pause_min;
 }
 
 // -- skipped entries --------------------------------------------------------------------------------------------------
@@ -125,6 +138,8 @@ std::optional<caf::result<propose_result>> partition_impl::skip(const hlc_timest
   if (!has_thrown || !works())
     return std::nullopt;
   parts_.proposals->give_back(small_request);
+  if (seeks_successor()) // the removal would stop each replica that has applied the entry
+    return refusal(status::transfer_in_progress, explain(status::transfer_in_progress, partition_));
   auto promise = make_response_promise<propose_promise>();
   log_->warn("partition {}: removing entry {}", partition_.value(), halt_->entry.value());
   step(skip_input{callers_.add(skipper{promise, ticket, halt_->entry}), halt_->entry});

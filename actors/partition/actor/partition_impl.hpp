@@ -93,7 +93,7 @@ private:
   /// The forwarder also takes a request with only a key while the key moves.
   template <class Request, class Handle>
   caf::result<application_answer_to<Request>> leads_or_forwards(Request& request, queue_cost cost, Handle handle) {
-    auto leads = core_.is_leader() && !core_.is_handing_over() && restored();
+    auto leads = core_.is_leader() && !core_.is_handing_over() && restored() && !seeks_successor();
     auto has_moved = routing_key(request) != any_key && !owner().accepts(routing_key(request), {});
     if ((leads && !has_moved) || !request.forward || !parts_.forwarder || !works())
       return handle();
@@ -260,6 +260,7 @@ private:
     hlc_timestamp ticket; ///< Of this entry.
     time_point next_handover{};
     duration handover_pause{0};
+    proposal_id handover = {}; ///< Transfer of leadership that is in progress. 0: none.
   };
 
   /// An answer that waits until the state machine has applied the entry.
@@ -277,6 +278,8 @@ private:
   void on_thrown(const std::string& thrown);
   [[nodiscard]] std::string text_of(const caf::error& reason) const;
   void watch_machine();
+  [[nodiscard]] bool seeks_successor();
+  void note_successor();
   void check_skips();
   std::optional<caf::result<propose_result>> skip(const hlc_timestamp& ticket);
   /// Answers now, or after the state machine has applied the entry.
