@@ -1,7 +1,10 @@
 // Makes a CAF configuration fit for nodes and clients: message types, scheduler, and an option for each setting.
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <list>
 #include <span>
+#include <sstream>
 #include <type_traits>
 
 #include <caf/io/middleman.hpp>
@@ -51,13 +54,48 @@ std::string given_value(const std::string& name, const caf::config_value& value)
   return group_name + "." + name + " is " + (is_group ? "a group" : text);
 }
 
+std::string replaced(std::string name, char from, char to) {
+  std::ranges::replace(name, from, to);
+  return name;
+}
+
+/// Returns the path of the configuration file, which may not exist. A template, because only CAF 0.17 has the member.
+std::string file_of(const auto& config) {
+  if constexpr (cafx::major_version == 0)
+    return config.config_file_path;
+  else
+    return caf::get_or(config, "config-file", std::string{});
+}
+
+/// True if the file ends within a block, a list or a value. CAF then drops that part without an error. A further setting
+/// reveals it: the parser fails, or drops this setting as well.
+bool is_cut_off(const std::string& path) {
+  if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored))
+    return false;
+  const std::string last = "kommander-end-of-file";
+  std::stringstream text;
+  if (!(text << std::ifstream{path}.rdbuf()))
+    return false; // empty
+  text << '\n' << last << " = true\n";
+  auto read = caf::actor_system_config::parse_config(text);
+  return !read || caf::deep_to_string(*read).find(last) == std::string::npos;
+}
+
+/// Returns how a value for this member is written.
+std::string syntax_of(const setting_pointer& member) {
+  if (std::holds_alternative<std::chrono::milliseconds*>(member))
+    return ". Write whole milliseconds with a unit, like 500ms or 2s";
+  if (std::holds_alternative<std::vector<std::string>*>(member))
+    return R"(. Write it like ["a", "b"])";
+  return std::holds_alternative<std::string*>(member) ? ". Write it in quotes" : "";
+}
+
 /// Stores a value of CAF's configuration. Returns false if it has the wrong type or range.
 template <class T>
 bool assign(T& to, const setting_limits& limits, const caf::config_value& from) {
   if constexpr (std::is_enum_v<T>) {
     const auto* text = caf::get_if<std::string>(&from);
-    auto name = text != nullptr ? *text : std::string{};
-    std::ranges::replace(name, '-', '_'); // kommander-server writes the names with '-'
+    auto name = text != nullptr ? replaced(*text, '-', '_') : std::string{}; // kommander-server writes '-'
     auto found = std::ranges::find(limits.names, std::string_view{name});
     if (found == limits.names.end())
       return false;
@@ -88,6 +126,7 @@ struct setting_group final : cafx::start_hook {
     std::string name;
     setting_pointer member;
     cafx::option option;
+    cafx::option alias{};   ///< The same option with '_' in its name.
     bool was_given = false; ///< True if CAF has stored a value, right or wrong.
 
     bool assign_value(const caf::config_value& value) {
@@ -95,8 +134,7 @@ struct setting_group final : cafx::start_hook {
     }
 
     [[nodiscard]] std::string error(const caf::config_value& value) const {
-      return given_value(name, value) + ", but must be " + setting.accepted()
-             + ". Write durations in whole milliseconds, like 500ms, sizes in bytes, texts in quotes, and lists in []";
+      return given_value(name, value) + ", but must be " + setting.accepted() + syntax_of(member);
     }
   };
 
@@ -117,6 +155,9 @@ struct setting_group final : cafx::start_hook {
     for (const auto& setting : all_settings()) {
       auto& to = targets.emplace_back(target{*this, setting, detail::option_name(setting), setting.member(*raft), {}});
       to.option = {setting.accepted(), std::bind_front(store, std::ref(to)), std::bind_front(parse, std::ref(to))};
+      to.alias = {"value", to.option.store, to.option.parse};
+      if (auto alias = replaced(to.name, '-', '_'); alias != to.name)
+        options.add(cafx::make_option(group_name, alias, "the same as " + to.name, to.alias));
       options.add(cafx::make_option(group_name, to.name, std::string{setting.text}, to.option));
     }
     if (cafx::major_version == 0) {
@@ -131,7 +172,7 @@ struct setting_group final : cafx::start_hook {
   void store_block(const caf::config_value& value) {
     if (const auto* settings = caf::get_if<caf::settings>(&value))
       for (const auto& [name, given] : *settings) {
-        if (auto to = std::ranges::find(targets, name, &target::name); to != targets.end())
+        if (auto to = std::ranges::find(targets, replaced(name, '_', '-'), &target::name); to != targets.end())
           store(*to, given);
         else
           check_name(name, given);
@@ -167,7 +208,7 @@ struct setting_group final : cafx::start_hook {
   }
 
   [[nodiscard]] const target* find(const std::string& name) const {
-    auto found = std::ranges::find(targets, name, &target::name);
+    auto found = std::ranges::find(targets, replaced(name, '_', '-'), &target::name);
     return found != targets.end() ? &*found : nullptr;
   }
 
@@ -186,13 +227,17 @@ void setting_group::check_name(const std::string& name, const caf::config_value&
            + " is set, but this program does not read it: it must call kommander::setup with its raft_config");
   if (raft == nullptr)
     return;
-  auto similar = std::ranges::find_if(targets, [&](const target& x) { return is_similar(name, x.name); });
+  auto similar =
+    std::ranges::find_if(targets, [&](const target& x) { return is_similar(replaced(name, '_', '-'), x.name); });
   refuse(given_value(name, value) + ", but there is no such setting"
          + (similar != targets.end() ? "; a similar one is " + group_name + "." + similar->name : "")
          + ". --long-help lists all settings");
 }
 
 void setting_group::init(caf::actor_system&) {
+  if (auto path = file_of(config); is_cut_off(path))
+    refuse("the configuration file " + path
+           + " ends within a block, a list or a value, and CAF ignores that part: add the missing }, ] or value");
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);
     if (name == group_name && group == nullptr)

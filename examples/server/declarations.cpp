@@ -87,6 +87,16 @@ std::string with_dashes(std::string name) {
   return name;
 }
 
+/// Reads a configuration file with '-' or '_' in its names.
+struct config_with_both_spellings : CLI::ConfigTOML {
+  std::vector<CLI::ConfigItem> from_config(std::istream& file) const override {
+    auto settings = CLI::ConfigTOML::from_config(file);
+    for (auto& item : settings)
+      item.name = with_dashes(item.name);
+    return settings;
+  }
+};
+
 /// Returns the check of a duration. Its error names the unit, because CAF's configuration has durations like `30s`.
 CLI::Validator milliseconds_within(std::uint64_t low, std::uint64_t high) {
   CLI::Range range{low, high};
@@ -145,6 +155,7 @@ void declare_others(CLI::App& app, kommander::raft_config& raft) {
 
 void declare(CLI::App& app, command_line& line, options& out) {
   app.set_config("--config", "", "File with options, a line each: raft-nodename = n1");
+  app.config_formatter(std::make_shared<config_with_both_spellings>());
   app.allow_config_extras(CLI::config_extras_mode::error); // a misspelt name must not be ignored
   app.set_help_all_flag("--long-help", "Print this help with all settings, and exit");
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");

@@ -177,8 +177,7 @@ std::variant<options, early_end> parse(int argc, char** argv) {
   } catch (const CLI::ParseError& x) {
     std::string text = x.what();
     if (const std::string before = "INI was not able to parse "; text.starts_with(before))
-      text = "the file of --config has the unknown option \"" + text.substr(before.size()) + "\""
-             + (text.find('_') != std::string::npos ? ": write - instead of _" : "");
+      text = "the file of --config has the unknown option \"" + text.substr(before.size()) + "\"";
     return early_end{bad_usage, text + "\nAll options: kommander-server --help"};
   } catch (const early_end& end) {
     return end;

@@ -1,9 +1,12 @@
 #include "kommander/kommander.hpp"
 
+#include <fstream>
 #include <sstream>
 
 #define CAF_SUITE cluster_setup
 #include <caf/test/unit_test.hpp>
+
+#include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -146,6 +149,42 @@ CAF_TEST(both spellings of a value are taken) {
     }
 }
 
+CAF_TEST(both spellings of a name are taken) {
+  const std::string lines = "client_rights = \"propose_and_read\"\nclient_port = 1\nwal_group_linger = 2ms\n";
+  for (const auto& file : {block(lines), cafx::major_version == 0 ? "[kommander]\n" + lines : block(lines)}) {
+    app_config config;
+    CAF_REQUIRE(!parse(config, {"--kommander.client-port=2", "--kommander.node_name=alpha"}, file));
+    CAF_CHECK(config.raft.security.clients == client_rights::propose_and_read);
+    CAF_CHECK(config.raft.wal_group_linger == 2ms);
+    caf::actor_system system{config};
+    CAF_CHECK_EQUAL(config.raft.refused_setting, "");
+    CAF_CHECK_EQUAL(config.raft.client_port, 2u);
+    CAF_CHECK_EQUAL(config.raft.node_name, "alpha");
+  }
+}
+
+CAF_TEST(a node does not start with a file that is cut off) {
+  auto refusal_of = [](const std::string& text) {
+    test::temporary_directory folder;
+    auto path = folder.path() + "/node.conf";
+    std::ofstream{path} << text;
+    app_config config;
+    CAF_REQUIRE(!config.parse({"--config-file=" + path}));
+    caf::actor_system system{config};
+    return config.raft.refused_setting;
+  };
+  for (const auto* text :
+       {"kommander {\nauth-mode = \"shared_secret\"\n", "kommander {\nport = 1",
+        "kommander {\nport =", "kommander {\npinned-certificates = [\"a\"", "other {\nkommander {\nport = 1\n}\n"})
+    CAF_CHECK(refusal_of(text).find("node.conf ends within a block") != std::string::npos);
+  for (const auto* text : {"", "\n", "kommander {\nport = 1\n}", "own = 1"})
+    CAF_CHECK_EQUAL(refusal_of(text), "");
+  if (cafx::major_version == 0) {
+    CAF_CHECK_EQUAL(refusal_of("[kommander]\nport = 1\n[own.inner]\nvalue = 1 ; comment"), "");
+    CAF_CHECK_NOT_EQUAL(refusal_of("[kommander]\npinned-certificates = [\"a\",\n"), "");
+  }
+}
+
 CAF_TEST(a node does not start with an invalid setting in the file) {
   const std::vector<std::pair<std::string, std::string>> all{
     {"auth-mode=\"secret\"", "auth-mode is \"secret\", but must be disabled, shared_secret or mutual_tls"},
@@ -159,7 +198,8 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
     {"require-tls=\"yes\"", "require-tls is \"yes\", but must be true or false"},
     {"shared-secret=12345", "shared-secret is (hidden), but must be a text"},
     {"heartbeat-intervall=100ms", "there is no such setting; a similar one is kommander.heartbeat-interval"},
-    {"auth_mode=\"disabled\"", "there is no such setting; a similar one is kommander.auth-mode"},
+    {"auth_mode=\"secret\"", "auth-mode is \"secret\", but must be disabled, shared_secret or mutual_tls"},
+    {"auth_modes=\"disabled\"", "there is no such setting; a similar one is kommander.auth-mode"},
     {"detached-wal-actors=true", "there is no such setting. --long-help lists all settings"}};
   for (const auto& [line, complaint] : all) {
     check_refused(block(line), complaint);

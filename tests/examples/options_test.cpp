@@ -305,6 +305,11 @@ CAF_TEST(the configuration file has members without quotes and each setting) {
   CAF_CHECK(!x.raft.enable_pre_vote);
 }
 
+CAF_TEST(names in the configuration file may have underscores) {
+  options_file file{"wal_adapter = memory\nwal_writers = 3\n"};
+  CAF_CHECK_EQUAL(accepted({"--config", file.path()}).raft.wal_writers, 3u);
+}
+
 CAF_TEST(unknown names and empty values in the configuration file are refused) {
   options_file misspelt{"wal-adapter = memory\nraft-nodenam = n1\n"};
   refused({"--config", misspelt.path()}, {"raft-nodenam"});
