@@ -158,6 +158,7 @@ void node_impl::on_exit() {
   parts_.machines.clear();
   parts_.factory = nullptr;
   parts_.log.reset();
+  own_handle_.reset();
 }
 
 // -- start --------------------------------------------------------------------------------------------------------
@@ -428,6 +429,7 @@ void node_impl::begin_stop() {
   if (phase_ != node_phase::running || stop_deadline_ != time_point{})
     return;
   log_->info("the node stops");
+  own_handle_ = ctrl(); // the sender of an exit message may release the last handle at once
   stop_deadline_ = now() + stop_time_max;
   last_handed_over_ = now();
   for (const auto& [id, partition] : partitions_)

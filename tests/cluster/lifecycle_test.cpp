@@ -426,6 +426,32 @@ CAF_TEST(entries that were delivered before an orderly stop are restored) {
   }
 }
 
+CAF_TEST(an exit message stops a node in order even if its last handle is released) {
+  cluster_options options;
+  options.nodes = 1;
+  virtual_cluster cluster{options};
+  auto entries = std::make_shared<journal>();
+  auto start = [&] {
+    return spawn_raft(*cluster.system, cluster.config_of(1), cluster.parts_of(1),
+                      spawn_machine(*cluster.system, entries))
+      .value();
+  };
+  auto node = start();
+  CAF_REQUIRE(cluster.await(cluster.ask<operation_result>(node, join{})).code == status::success);
+  CAF_REQUIRE(cluster.await(cluster.ask<propose_result>(node, propose{p, "test", "x"})).code == status::success);
+  auto reason = std::make_shared<caf::error>();
+  node->attach_functor([reason](const caf::error& why) { *reason = why; });
+  caf::anon_send_exit(std::exchange(node, {}), caf::exit_reason::user_shutdown);
+  CAF_REQUIRE(cluster.scheduler.run_until([&] { return static_cast<bool>(*reason); }, 10s));
+  CAF_CHECK(*reason == caf::exit_reason::user_shutdown); // `unreachable` if the stop was cut short
+  cluster.scheduler.settle();
+  entries = std::make_shared<journal>();
+  node = start();
+  CAF_REQUIRE(cluster.scheduler.run_until([&] { return entries->size(p) == 1; }, 30s));
+  CAF_CHECK(entries->of(p).front().restored);
+  cluster.await(cluster.ask<operation_result>(node, stop{}));
+}
+
 CAF_TEST(entries that were delivered before a partition quiesced are restored even after a crash) {
   cluster_options options;
   options.adjust = [](raft_config& x) { x.quiesce_after = 500ms; };

@@ -388,6 +388,7 @@ private:
   std::vector<operation_promise> stopping_;
   std::string stop_failure_;
   caf::error exit_reason_;
+  caf::strong_actor_ptr own_handle_;       ///< Keeps this actor alive during its stop.
   time_point stop_deadline_{};             ///< 0: no stop was requested.
   std::vector<partition_id> to_hand_over_; ///< Leaderships that the node still has to transfer before it stops.
   std::size_t handing_over_ = 0;           ///< Number of running transfers.
