@@ -210,11 +210,14 @@ void cluster::end() {
 // -- nodes --------------------------------------------------------------------------------------------------------
 
 const cluster::slot& cluster::slot_of(std::size_t number) const {
-  return *slots_.at(number - 1);
+  if (number == 0 || number > slots_.size())
+    throw cluster_failure{"there is no node " + std::to_string(number) + "; the nodes are 1 to "
+                          + std::to_string(slots_.size())};
+  return *slots_[number - 1];
 }
 
 cluster::slot& cluster::slot_of(std::size_t number) {
-  return *slots_.at(number - 1);
+  return const_cast<slot&>(std::as_const(*this).slot_of(number));
 }
 
 raft_config cluster::config_of(node_number number) const {

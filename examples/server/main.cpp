@@ -112,16 +112,20 @@ int check_log(const server::options& options) {
 bool leave(const raft_actor& node) {
   auto left = call(node, leave_cluster());
   if (!left)
-    std::cerr << "the node has not left the cluster: " << left.error().message << std::endl;
+    spdlog::error("the node has not left the cluster: {}", left.error().message);
   return left.ok();
 }
 
 /// Handles SIGHUP. If a file cannot be read, the previous one stays in use.
 void read_files_again(const server::log_file_ptr& log) {
-  if (auto opened = log ? log->open() : result<done>{done{}}; !opened)
+  auto opened = log ? log->open() : result<done>{done{}};
+  if (!opened)
     spdlog::error("SIGHUP: {}", opened.error().message);
   auto read = reload_certificates();
-  spdlog::info("SIGHUP: {}{}", log ? "reopened the log file" : "no --log-file is set",
+  spdlog::info("SIGHUP: {}{}",
+               !log     ? "no --log-file is set"
+               : opened ? "reopened the log file"
+                        : "kept the old log file",
                read ? "" : "; the new certificates could not be read");
 }
 

@@ -31,6 +31,8 @@ http_answer livez(const http_services&, const http_question&) {
 std::string obstacle_of(const partition_status& partition) {
   if (!partition.failure.empty())
     return "has stopped: " + partition.failure;
+  if (!partition.leader.id && partition.role == raft_role::leader)
+    return "accepts no proposals now: this node transfers its leadership, or has just been elected";
   if (!partition.leader.id)
     return "has no leader: a majority of its replicas must run";
   return partition.restored ? "" : "delivers the entries before the start of this node";

@@ -140,6 +140,7 @@ CAF_TEST(a timeout names the missing condition) {
   CAF_CHECK(
     contains(x.failure_of([&] { x.leader_of(data); }), "needs 2 of 3 voters, and the nodes that are up are: 3"));
   CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 runs"));
+  CAF_CHECK(contains(x.failure_of([&] { x.stop(0); }), "there is no node 0; the nodes are 1 to 3"));
   auto asked = x.ask<leader_result>(x.node(1), get_leader{data});
   CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "does not run"));
 }
