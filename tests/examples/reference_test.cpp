@@ -47,6 +47,7 @@ CAF_TEST(the examples of the reference work) {
 CAF_TEST(the tests of the reference pass) {
   test::temporary_directory directory;
   test_stock();
+  test_mailer();
   test_snapshot(directory / "snapshot");
   app_config config;
   caf::actor_system system{config};
