@@ -109,7 +109,7 @@ CAF_TEST(a common pause of all nodes causes no suspicion) {
 
 CAF_TEST(a single broken link causes no suspicion) {
   for (auto both : {false, true})
-    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
       swim_world world{cluster_of(4, seed)};
       settle(world);
       world.cut(1, 2);
@@ -122,7 +122,7 @@ CAF_TEST(a single broken link causes no suspicion) {
 
 CAF_TEST(a node with one direction of its links is dead until the repair) {
   for (auto speaks : {false, true})
-    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
       swim_world world{cluster_of(5, seed)};
       settle(world);
       world.cut_off(4, !speaks, speaks);
@@ -138,7 +138,7 @@ CAF_TEST(a node with one direction of its links is dead until the repair) {
 
 CAF_TEST(the halves of a divided network find each other again without wrong deaths) {
   for (std::size_t n : {2, 5, 20})
-    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
       swim_world world{cluster_of(n, seed)};
       settle(world);
       for (std::size_t i = 1; i <= n / 2; ++i)
@@ -223,7 +223,7 @@ CAF_TEST(slow nodes doubt themselves first) {
   std::vector<tally> sums;
   for (const auto& [name, parts] : variants) {
     tally sum;
-    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(4); ++seed) {
       auto x = run_with_hiccups(parts, seed);
       sum.suspected += x.suspected;
       sum.dead += x.dead;
@@ -237,7 +237,7 @@ CAF_TEST(slow nodes doubt themselves first) {
 }
 
 CAF_TEST(suspicions of a slow node cause no death) {
-  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+  for (std::uint64_t seed = 1; seed <= seeds_of(10); ++seed) {
     swim_world world{cluster_of(10, seed)};
     settle(world);
     world.slow_down(1, milliseconds{120}); // less than it needs for its messages
@@ -283,7 +283,7 @@ void heal(swim_world& world) {
 
 CAF_TEST(after random faults all nodes agree again on the state of each one) {
   for (std::size_t n : {2, 3, 5, 12})
-    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+    for (std::uint64_t seed = 1; seed <= seeds_of(30); ++seed) {
       swim_world world{cluster_of(n, seed)};
       for (int i = 0; i < 60; ++i) {
         world.run_for(milliseconds{world.random().below(4000)});
