@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,7 +17,8 @@ namespace kommander::sim {
 
 namespace {
 
-constexpr unsigned seed_seconds_max = 300; ///< Time after which a seed counts as hanging.
+/// Processor time after which a seed counts as hanging. A worker with a low priority may wait much longer than this.
+constexpr itimerval seed_time_max{{0, 0}, {300, 0}};
 
 /// Result of one seed, small enough for one atomic write to a pipe.
 struct report {
@@ -57,7 +59,7 @@ private:
                        volatile std::uint64_t& mark) {
   for (std::size_t i = self; i < jobs.size(); i += workers) {
     mark = i + 1;
-    alarm(seed_seconds_max);
+    setitimer(ITIMER_PROF, &seed_time_max, nullptr);
     auto result = run_plan(draw_plan(jobs[i].seed, jobs[i].ticks, jobs[i].overrides));
     report said;
     said.job = i;
@@ -113,7 +115,7 @@ series_result run_series(const std::vector<seed_job>& jobs, unsigned workers,
     waitpid(children[i], &state, 0);
     if (state == 0 || marks[i] == 0)
       continue;
-    auto why = WIFSIGNALED(state) && WTERMSIG(state) == SIGALRM ? std::string{"it hangs"}
+    auto why = WIFSIGNALED(state) && WTERMSIG(state) == SIGPROF ? std::string{"it hangs"}
                : WIFSIGNALED(state) ? "its process died of signal " + std::to_string(WTERMSIG(state))
                                     : "its process ended with " + std::to_string(WEXITSTATUS(state));
     sum.failures.push_back({jobs[marks[i] - 1], why});
