@@ -128,7 +128,7 @@ build "$preset" $(printf '%s\n' $suites | awk 'NR == FNR { wanted[$1]; next } $1
 if [ "$kind" = sanitize ]; then
   export ASAN_OPTIONS="detect_stack_use_after_return=1:check_initialization_order=1:max_allocation_size_mb=4096"
   # Recording where each block was allocated is slow. A suite that is named gets the full stacks.
-  [ -n "$named" ] || ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=3"
+  case $named in "" | *" all") ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=3" ;; esac
   export UBSAN_OPTIONS="print_stacktrace=1"
 fi
 logs="$root/build/$preset/test-logs"
