@@ -73,12 +73,17 @@ bool is_cut_off(const std::string& path) {
   if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored))
     return false;
   const std::string last = "kommander-end-of-file";
-  std::stringstream text;
-  if (!(text << std::ifstream{path}.rdbuf()))
-    return false; // empty
-  text << '\n' << last << " = true\n";
-  auto read = caf::actor_system_config::parse_config(text);
-  return !read || caf::deep_to_string(*read).find(last) == std::string::npos;
+  std::ifstream file{path};
+  const std::string text{std::istreambuf_iterator<char>{file}, {}};
+  auto read_with_last_at = [&](std::size_t position) {
+    std::istringstream longer{std::string{text}.insert(position, "\n" + last + " = true\n")};
+    auto read = caf::actor_system_config::parse_config(longer);
+    return read ? *read : caf::settings{};
+  };
+  if (caf::deep_to_string(read_with_last_at(text.size())).find(last) != std::string::npos)
+    return false;
+  auto brace = text.rfind('}'); // CAF 1.x accepts braces around the whole file
+  return brace == std::string::npos || read_with_last_at(brace).count(last) == 0;
 }
 
 /// Returns how a value for this member is written.

@@ -182,6 +182,8 @@ CAF_TEST(a node does not start with a file that is cut off) {
   if (cafx::major_version == 0) {
     CAF_CHECK_EQUAL(refusal_of("[kommander]\nport = 1\n[own.inner]\nvalue = 1 ; comment"), "");
     CAF_CHECK_NOT_EQUAL(refusal_of("[kommander]\npinned-certificates = [\"a\",\n"), "");
+  } else {
+    CAF_CHECK_EQUAL(refusal_of("{\n\"kommander\": {\"port\": 1}\n}\n"), "");
   }
 }
 
