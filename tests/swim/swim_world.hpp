@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdlib>
 #include <deque>
 #include <functional>
 #include <map>
@@ -22,13 +23,9 @@ using namespace kommander;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Returns the number of seeds for a test. Sanitizers make a run ten times slower, and their errors need no rare seed.
-constexpr std::uint64_t seeds_of(std::uint64_t full) {
-#ifdef __SANITIZE_ADDRESS__
-  return (full + 4) / 5;
-#else
-  return full;
-#endif
+/// Returns the number of seeds for a long test: a fifth with KOMMANDER_FEW_SEEDS in the environment, otherwise all.
+inline std::uint64_t seeds_of(std::uint64_t full) {
+  return std::getenv("KOMMANDER_FEW_SEEDS") != nullptr ? (full + 4) / 5 : full;
 }
 
 struct world_options {
