@@ -139,17 +139,22 @@ void raft_core::woken_by(const raft_message& message) {
     wake_follower(self);
 }
 
-/// True if this node cannot campaign. The quiescent group would not notice its restart.
+/// True if this node cannot campaign, but must act when it hears no leader. A quiescent group would not notice its restart.
+/// A node that does not vote may have been removed. It then hears of no later leader, so it must forget the last one.
 bool raft_core::seeks_leader() const noexcept {
   const auto* self = std::get_if<follower>(&role_);
-  return options_.quiescence && self != nullptr && !may_campaign();
+  if (self == nullptr || may_campaign())
+    return false;
+  return options_.quiescence || (self->leader && !group().is_voter(options_.self));
 }
 
 void raft_core::seek_leader() {
   const auto* self = std::get_if<follower>(&role_);
   if (!seeks_leader() || now_ - self->last_contact < self->election_timeout)
     return;
-  become_follower(state_.current_term, node_id{});              // a lost leader must not prevent votes for other nodes
+  become_follower(state_.current_term, node_id{}); // a lost leader must not prevent votes for other nodes
+  if (!options_.quiescence)
+    return;
   for (auto member : configurations_.members_from(log_index{})) // a shortened log may not contain the present members
     if (member != options_.self)
       send(member, heartbeat_reply{});

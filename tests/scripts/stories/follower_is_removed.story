@@ -38,6 +38,7 @@
 > peers 1
   1 sees 2: replicate match=2 next=3 inflight=0
 > time_out 3
+  3 is follower term=1 vote=1
   3 does not campaign
 > propose 1 a
   1 writes #4: [3/1 a]
@@ -51,4 +52,4 @@
 > state all
   1 is leader term=1 vote=1 ready last=3/1 durable=3 commit=3 applied=3
   2 is follower term=1 vote=1 leader=1 last=3/1 durable=3 commit=2 applied=2
-  3 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=2 applied=2
+  3 is follower term=1 vote=1 last=2/1 durable=2 commit=2 applied=2

@@ -45,6 +45,7 @@
     4 applies [4/2 config{2+4+5}]
     5 commits 4
     5 applies [4/2 config{2+4+5}]
+  3 is follower term=2 vote=2
 > members 2
   2 knows 2+4+5
 > members 4
@@ -52,6 +53,6 @@
 > state all
   1 is down
   2 is leader term=2 vote=2 ready last=4/2 durable=4 commit=4 applied=4
-  3 is follower term=2 vote=2 leader=2 last=4/2 durable=4 commit=4 applied=4
+  3 is follower term=2 vote=2 last=4/2 durable=4 commit=4 applied=4
   4 is follower term=2 vote=2 leader=2 last=4/2 durable=4 commit=4 applied=4
   5 is follower term=2 vote=2 leader=2 last=4/2 durable=4 commit=4 applied=4

@@ -61,6 +61,7 @@
 > state 1
   1 is leader term=1 vote=1 ready last=3/1 durable=3 commit=2 applied=2
 > time_out 4
+  4 is follower term=1
   4 does not campaign
 > silently crash 1
 > time_out 2

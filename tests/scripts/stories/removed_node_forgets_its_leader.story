@@ -1,0 +1,14 @@
+# A removed node hears of no later leader. It forgets the last one after an election timeout, also without quiescence.
+# Otherwise its node would send all requests for the partition there, even if that node is dead.
+
+> silently nodes 1 2 3
+> silently time_out 1
+> silently run 200
+> silently change 1 1,2
+> silently settle
+> state 3
+  3 is follower term=1 vote=1 leader=1 last=2/1 durable=2 commit=2 applied=2
+> silently advance 3 10s
+> state 3
+  3 is follower term=1 vote=1 last=2/1 durable=2 commit=2 applied=2
+> messages
