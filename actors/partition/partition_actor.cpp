@@ -328,7 +328,7 @@ std::string partition_impl::hint_for(status code) const {
 }
 
 std::string partition_impl::explain_now(status code) const {
-  return explain(code, partition_) + hint_for(code);
+  return code == status::success ? std::string{} : explain(code, partition_) + hint_for(code);
 }
 
 /// A committed entry can still be refused when it is applied. Its outcome then replaces the core's reply.
