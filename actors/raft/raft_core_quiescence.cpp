@@ -140,12 +140,13 @@ void raft_core::woken_by(const raft_message& message) {
 }
 
 /// True if this node cannot campaign, but must act when it hears no leader. A quiescent group would not notice its restart.
-/// A node that does not vote may have been removed. It then hears of no later leader, so it must forget the last one.
+/// The node may also have been removed. It then hears of no later leader, so it must forget the last one. An import ends by
+/// itself, and its answer needs the leader.
 bool raft_core::seeks_leader() const noexcept {
   const auto* self = std::get_if<follower>(&role_);
   if (self == nullptr || may_campaign())
     return false;
-  return options_.quiescence || (self->leader && !group().is_voter(options_.self));
+  return options_.quiescence || (self->leader && !receiver_.is_importing());
 }
 
 void raft_core::seek_leader() {
