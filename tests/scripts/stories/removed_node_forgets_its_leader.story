@@ -11,6 +11,8 @@
 > silently advance 3 10s
 > state 3
   3 is follower term=1 vote=1 last=2/1 durable=2 commit=2 applied=2
+
+# It has sent no message, because no group needs waking without quiescence.
 > messages
 
 # A quarantined voter does not campaign either, and may be removed without its knowledge.
