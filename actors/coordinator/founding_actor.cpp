@@ -75,9 +75,9 @@ private:
     for (auto& [to, what] : core_.take_questions())
       request(parts_.caller, caf::infinite, founding_call{to, std::move(what)})
         .then(
-          [this, to = to, asked_at = core_.now()](const founding_reply& reply) {
+          [this, peer = to, asked_at = core_.now()](const founding_reply& reply) {
             core_.tick(now());
-            core_.answered(to, reply, asked_at);
+            core_.answered(peer, reply, asked_at);
             drive();
           },
           [](const caf::error&) {}); // the next question follows

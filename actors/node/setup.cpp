@@ -22,7 +22,7 @@ namespace {
 const std::string group_name = "kommander";
 
 /// Key of the configuration for the first wrong setting.
-constexpr const char* refusal_key = "kommander-refusal";
+constexpr char refusal_key[] = "kommander-refusal";
 
 /// The options of a configuration are protected, and a library has no configuration class of its own to derive.
 struct option_access : caf::actor_system_config {

@@ -100,7 +100,7 @@ public:
     if (is_fenced)
       codec(state.fence_ ? *state.fence_ : state.fence_.emplace());
     if (receives)
-      codec(state.incoming_ ? *state.incoming_ : state.incoming_.emplace());
+      codec(state.incoming_ ? *state.incoming_ : state.incoming_.emplace(incoming{}));
   }
 
   friend bool operator==(const ownership&, const ownership&) = default;

@@ -162,7 +162,7 @@ CAF_TEST(each duration is positive and at most a day) {
   };
   for (const auto& [name, field] : durations)
     for (auto value : {milliseconds{0}, milliseconds{-1}, milliseconds{hours{24}} + milliseconds{1}})
-      check_all({{[field = field, value](auto& x) { x.*field = value; },
+      check_all({{[member = field, value](auto& x) { x.*member = value; },
                   name + " is " + std::to_string(value.count()) + " ms, but " + duration_rule}});
 }
 

@@ -21,7 +21,7 @@ struct named_count {
   std::uint64_t dose::*count;
 };
 
-constexpr std::array counts{
+constexpr std::array counters{
   named_count{"runs", &dose::runs},
   named_count{"ticks", &dose::ticks},
   named_count{"healing ticks", &dose::healing_ticks},
@@ -108,7 +108,7 @@ void put(std::string& text, std::string_view name, std::uint64_t count) {
 void dose::add(const dose& other) noexcept {
   for (std::size_t i = 0; i < fault_count; ++i)
     faults[i] += other.faults[i];
-  for (const auto& x : counts)
+  for (const auto& x : counters)
     this->*x.count += other.*x.count;
   for (const auto& x : operation_counts)
     for (std::size_t i = 0; i < operation_kinds.size(); ++i)
@@ -117,7 +117,7 @@ void dose::add(const dose& other) noexcept {
 
 std::string to_text(const dose& x) {
   std::string text;
-  for (const auto& each : counts)
+  for (const auto& each : counters)
     put(text, each.name, x.*each.count);
   text += "operations:\n";
   for (std::size_t i = 0; i < operation_kinds.size(); ++i)

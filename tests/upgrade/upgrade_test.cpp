@@ -6,6 +6,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <filesystem>
+
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 

@@ -145,7 +145,7 @@ public:
 
   template <class List>
   void list(const List& elements, std::size_t max = std::numeric_limits<std::size_t>::max()) {
-    list(elements, max, [this](const auto& element) { put_value(element); });
+    list(elements, max, [this](const auto& element) { this->put_value(element); });
   }
 
   /// Writes the content of a variant. Its index is written before, as one byte.
@@ -311,16 +311,17 @@ public:
 
   template <class List>
   void list(List& elements, std::size_t max = std::numeric_limits<std::size_t>::max()) {
-    list(elements, max, [this](auto& element) { get_value(element); });
+    list(elements, max, [this](auto& element) { this->get_value(element); });
   }
 
   /// Refuses a key that stands there twice.
   template <class Key, class T>
   void list(std::map<Key, T>& elements) {
     for (auto count = get_varint(); ok_ && count > 0; --count) {
-      std::pair<Key, T> element;
-      (*this)(element.first, element.second);
-      require(elements.insert(std::move(element)).second);
+      Key key{};
+      T value{};
+      (*this)(key, value);
+      require(elements.emplace(std::move(key), std::move(value)).second);
     }
   }
 

@@ -266,16 +266,16 @@ void world::run_founding(std::size_t which) {
     auto found = self.links.find(to);
     if (found == self.links.end())
       continue;
-    later([this, which, peer = found->second, to = to, what = std::move(what), asked_at = now()] {
+    later([this, which, peer = found->second, number = to, question = std::move(what), asked_at = now()] {
       if (!are_linked(which, peer))
         return;
-      auto reply = answer(*processes[peer], processes[which]->identity->card().node, what);
+      auto reply = answer(*processes[peer], processes[which]->identity->card().node, question);
       later([=, this] {
         auto& asking = *processes[which];
         if (!are_linked(which, peer) || !asking.founding)
           return;
         asking.founding->tick(now());
-        asking.founding->answered(to, reply, asked_at);
+        asking.founding->answered(number, reply, asked_at);
       });
     });
   }
