@@ -252,8 +252,10 @@ caf::config_option make_help_option(const caf::config_option& original, std::str
 }
 
 std::optional<caf::config_value> parse_texts(const std::string& text, bool is_list) {
-  auto value = is_list ? caf::make_config_option<std::vector<std::string>>("", "", "").parse(text)
-                       : caf::make_config_option<std::string>("", "", "").parse(text);
+  // Not with make_config_option: its static table remains empty if Clang compiles this file and GCC has compiled CAF.
+  std::vector<std::string> list;
+  std::string single;
+  auto value = is_list ? caf::detail::parse_impl(&list, text) : caf::detail::parse_impl(&single, text);
   return value ? std::optional{*std::move(value)} : std::nullopt;
 }
 
