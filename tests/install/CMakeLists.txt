@@ -6,3 +6,6 @@ kommander_tests(install SOURCES install_test.cpp LINK kommander_flags TIMEOUT 60
 add_dependencies(test-install kommander kommander_shared)
 target_compile_definitions(test-install PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
                            BUILT_TREE="${PROJECT_BINARY_DIR}" SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch")
+if(KOMMANDER_CCACHE) # for the application that the suite compiles
+  set_tests_properties(install PROPERTIES ENVIRONMENT "CMAKE_CXX_COMPILER_LAUNCHER=${KOMMANDER_CCACHE}")
+endif()
