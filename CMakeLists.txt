@@ -52,11 +52,15 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                          -Wno-maybe-uninitialized -Wno-subobject-linkage)
   # GCC collects its garbage only above 512 MiB.
   target_compile_options(kommander_flags INTERFACE --param=ggc-min-heapsize=524288)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  # std::stable_sort of GCC 12's library calls a deprecated function. Generic lambdas may need a capture in only one branch.
+  target_compile_options(kommander_flags INTERFACE -Wno-deprecated-declarations -Wno-unused-lambda-capture)
 endif()
 if(KOMMANDER_SANITIZE)
   target_compile_options(kommander_flags INTERFACE -fsanitize=address,undefined -fno-sanitize=null
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)
   target_link_options(kommander_flags INTERFACE -fsanitize=address,undefined)
+  target_compile_definitions(kommander_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:__SANITIZE_ADDRESS__>) # as GCC does
 endif()
 
 # The programs use mimalloc where it is installed: under load, glibc's allocator takes a fifth of the processor time.

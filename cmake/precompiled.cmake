@@ -14,6 +14,11 @@ function(kommander_compile_as target kind)
   endif()
 endfunction()
 
+# A precompiled header of Clang contains the path of its checkout, so ccache could share no file that uses it.
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
+endif()
+
 add_library(kommander_cold INTERFACE)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kommander_cold INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)

@@ -4,8 +4,8 @@
 # All that the library, the tests and the examples need, on top of a minimal Debian 12.
 packages="g++ cmake ninja-build libcaf-dev librocksdb-dev libsqlite3-dev libspdlog-dev libxxhash-dev libssl-dev openssl libcli11-dev libcpp-httplib-dev nlohmann-json3-dev libmimalloc-dev clang-format iproute2 ccache mold libsystemd-dev dpkg-dev file xz-utils adduser"
 
-# Only tests/fuzz/run.sh needs these.
-fuzz_packages="clang-14 libclang-rt-14-dev"
+# Only the builds with sanitizers and the fuzzers need these. llvm-19 puts the names of functions into their reports.
+clang_packages="clang-19 libclang-rt-19-dev llvm-19"
 
 say() {
   printf '%s\n' "$*"
@@ -62,6 +62,8 @@ configure() {
     tail -n 40 "$log" >&2
     die "Configuring failed; the whole output is in build/$1/configure.log."
   fi
+  # When the compiler has changed, CMake deletes its cache, and with it the other settings of the preset.
+  ! grep -q 'require your cache to be deleted' "$log" || configure "$1"
 }
 
 # build <preset> <target>...: with Ninja's own progress.

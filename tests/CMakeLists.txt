@@ -7,7 +7,7 @@ endif()
 # Of each template and inline function, the linker takes the first copy. That of a suite is not optimized, and would make
 # the library much slower. mold accepts the libraries first.
 set(kommander_usual_link "${CMAKE_CXX_LINK_EXECUTABLE}")
-if(KOMMANDER_MOLD AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+if(KOMMANDER_MOLD)
   string(REPLACE "<OBJECTS>" "<LINK_LIBRARIES> <OBJECTS>" CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}")
 endif()
 
@@ -123,7 +123,11 @@ function(kommander_tests name)
   math(EXPR ctest_timeout "${tests_TIMEOUT} * 2")
   list(REMOVE_DUPLICATES suites)
   foreach(suite IN LISTS suites)
-    add_test(NAME ${suite} COMMAND test-${name} -n -v 4 -r ${tests_TIMEOUT} -s "^${suite}$")
+    set(pattern "^${suite}$")
+    if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND kommander_caf STREQUAL "v0_17") # caf-test then takes whole names
+      set(pattern ${suite})
+    endif()
+    add_test(NAME ${suite} COMMAND test-${name} -n -v 4 -r ${tests_TIMEOUT} -s "${pattern}")
     set_tests_properties(${suite} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
     set_property(GLOBAL APPEND PROPERTY kommander_suites "${suite} ${kind} ${tests_TIMEOUT} test-${name}")
   endforeach()

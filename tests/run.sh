@@ -105,6 +105,7 @@ if [ $# -eq 0 ] && has_caf1; then
   second_caf=$CAF_ROOT
 fi
 
+[ "$kind" = release ] || packages="$packages $clang_packages"
 install_packages
 configure "$preset"
 table="$root/build/$preset/suites.txt"
@@ -163,7 +164,9 @@ for suite in $suites; do
   failed=$((failed + bad))
   [ "$bad" -eq 0 ] || failed_suites="$failed_suites $suite"
 done
-[ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh ${generation:+--caf1 }NAME"
+options=${generation:+--caf1 }
+[ "$kind" = release ] || options="--sanitize $options"
+[ -z "$failed_suites" ] || say "Failed suites:$failed_suites. Run one again with: sh tests/run.sh ${options}NAME"
 if [ -n "$second_caf" ]; then
   # A build that fails counts as one failed test.
   CAF_ROOT=$second_caf sh "$0" --caf1 | tee "$logs/caf1.txt"

@@ -140,7 +140,9 @@ CAF_TEST(a lack of descriptors is known by its text) {
   auto recognized = [] {
     set_limit(0);
     auto file = open("/dev/null", O_RDONLY);
-    return file < 0 && is_lack_of_descriptors(std::string{"IO error: x: "} + std::strerror(errno)) ? 0 : 1;
+    auto reason = std::string{"IO error: x: "} + std::strerror(errno);
+    set_limit(64); // Clang's sanitizer needs a pipe to check a virtual call
+    return file < 0 && is_lack_of_descriptors(reason) ? 0 : 1;
   };
   CAF_CHECK_EQUAL(in_a_child(recognized), 0);
   CAF_CHECK(!is_lack_of_descriptors("No space left on device"));

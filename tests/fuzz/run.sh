@@ -22,7 +22,7 @@ case $seconds in
 esac
 targets="frames handshake http records"
 
-packages="$packages $fuzz_packages"
+packages="$packages $clang_packages"
 install_packages
 configure "$preset"
 programs=
