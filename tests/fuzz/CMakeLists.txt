@@ -11,7 +11,7 @@ function(kommander_fuzzer name)
   target_compile_features(fuzz-${name} PRIVATE cxx_std_20)
   target_include_directories(fuzz-${name} PRIVATE "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
   target_compile_options(fuzz-${name} PRIVATE -O1 -g1 -fno-omit-frame-pointer -fsanitize=fuzzer,address,undefined
-                         -fno-sanitize=null,vptr,function -fno-sanitize-recover=all)
+                         -fno-sanitize=null,vptr,function -fno-sanitize-recover=all -Wno-deprecated-declarations)
   target_link_options(fuzz-${name} PRIVATE -fsanitize=fuzzer,address,undefined)
   target_link_libraries(fuzz-${name} PRIVATE ${fuzzer_LINK})
 endfunction()

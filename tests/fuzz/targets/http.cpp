@@ -2,6 +2,7 @@
 // right that the request needs.
 #include <algorithm>
 #include <cstring>
+#include <tuple>
 
 #include "net/http/access.hpp"
 #include "net/http/process_request.hpp"
@@ -68,9 +69,9 @@ private:
 /// Reads the values of all kinds of requests. A wrong value throws a `problem`.
 void read_values(const httplib::Request& request) {
   request_body body{request.body, "type payload payload_base64 payloads payloads_base64 key sequence flag timeout_ms"};
-  body.text("type");
-  body.number("sequence", UINT64_MAX);
-  body.flag("flag");
+  std::ignore = body.text("type");
+  std::ignore = body.number("sequence", UINT64_MAX);
+  std::ignore = body.flag("flag");
   demand(body.time(std::chrono::seconds{1}).count() <= 60'000, "a request waits for at most a minute");
   for (const auto& payload : body.payloads("payload")) {
     json answer;
