@@ -9,6 +9,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "tests/support/seeds.hpp"
+
 using namespace kommander;
 using namespace std::chrono_literals;
 
@@ -287,14 +289,15 @@ CAF_TEST(every write is applied at most once and its result is correct in spite 
   std::size_t ended = 0;
   std::size_t succeeded = 0;
   std::size_t moves = 0;
-  for (std::uint64_t seed = 1; seed <= 200; ++seed) {
+  const auto seeds = kommander::test::seeds_of(200);
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     world x{seed, seed % 2 == 0 ? 20U : 400U};
     x.run(5000);
     ended += x.ended();
     succeeded += x.succeeded();
     moves += x.moves();
   }
-  CAF_CHECK(ended >= 200'000);
+  CAF_CHECK(ended >= 1000 * seeds);
   CAF_CHECK(succeeded * 10 >= ended * 9); // most outcomes are known
-  CAF_CHECK(moves >= 1000);
+  CAF_CHECK(moves >= 5 * seeds);
 }

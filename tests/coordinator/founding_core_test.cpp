@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "tests/sim/random.hpp"
+#include "tests/support/seeds.hpp"
 
 using namespace kommander;
 
@@ -525,7 +526,7 @@ private:
 } // namespace
 
 CAF_TEST(first members end in one cluster after any faults) {
-  std::uint64_t first = 1, count = 3000;
+  std::uint64_t first = 1, count = kommander::test::seeds_of(3000);
   if (const auto* wish = std::getenv("KOMMANDER_FOUNDING_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;

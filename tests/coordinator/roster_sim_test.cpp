@@ -8,10 +8,12 @@
 #include <cstdlib>
 #include <sstream>
 
+#include "tests/support/seeds.hpp"
+
 using namespace kommander::test;
 
 CAF_TEST(all groups reach the members of the roster or of their placement) {
-  std::uint64_t first = 1, count = 200;
+  std::uint64_t first = 1, count = seeds_of(200);
   if (const auto* wish = std::getenv("KOMMANDER_ROSTER_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;

@@ -8,10 +8,12 @@
 #include <cstdlib>
 #include <sstream>
 
+#include "tests/support/seeds.hpp"
+
 using namespace kommander::test;
 
 CAF_TEST(each operation ends and each write is in one partition) {
-  std::uint64_t first = 1, count = 300;
+  std::uint64_t first = 1, count = seeds_of(300);
   if (const auto* wish = std::getenv("KOMMANDER_COORDINATOR_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;

@@ -4,6 +4,7 @@
 
 #include "tests/fuzz/mutation.hpp"
 #include "tests/sim/random.hpp"
+#include "tests/support/seeds.hpp"
 
 using namespace kommander;
 using namespace kommander::test;
@@ -161,7 +162,8 @@ std::string text_of(const map_state& x) {
 
 CAF_TEST(each sequence of commands leaves a valid map) {
   std::size_t changes = 0, merges = 0, ended = 0, rosters = 0;
-  for (std::uint64_t seed = 1; seed <= 110; ++seed) {
+  const auto seeds = kommander::test::seeds_of(110);
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     writer next{seed};
     map_state state, other;
     map_checker checker;
@@ -192,7 +194,8 @@ CAF_TEST(each sequence of commands leaves a valid map) {
   }
   CAF_MESSAGE(changes << " changes, " << ended << " operations ended, " << merges << " merges done, " << rosters
                       << " rosters");
-  CAF_CHECK(changes > 5000 && ended > 1000 && merges > 20 && rosters > 1500);
+  const auto scale = 110 / seeds;
+  CAF_CHECK(changes * scale > 5000 && ended * scale > 1000 && merges * scale > 20 && rosters * scale > 1500);
 }
 
 CAF_TEST(a damaged map is refused or decodes to another valid map) {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <cstdlib>
 #include <deque>
 #include <functional>
 #include <map>
@@ -16,17 +15,14 @@
 
 #include "actors/swim/swim_core.hpp"
 #include "actors/swim/swim_random.hpp"
+#include "tests/support/seeds.hpp"
 
 namespace swim_test {
 
 using namespace kommander;
+using kommander::test::seeds_of;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-/// Returns the number of seeds for a long test: a fifth with KOMMANDER_FEW_SEEDS in the environment, otherwise all.
-inline std::uint64_t seeds_of(std::uint64_t full) {
-  return std::getenv("KOMMANDER_FEW_SEEDS") != nullptr ? (full + 4) / 5 : full;
-}
 
 struct world_options {
   std::size_t nodes = 3;
