@@ -17,6 +17,7 @@
 #include "tests/support/seeds.hpp"
 
 using namespace kommander;
+using kommander::test::seeds_of;
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
@@ -526,7 +527,7 @@ private:
 } // namespace
 
 CAF_TEST(first members end in one cluster after any faults) {
-  std::uint64_t first = 1, count = kommander::test::seeds_of(3000);
+  std::uint64_t first = 1, count = seeds_of(3000);
   if (const auto* wish = std::getenv("KOMMANDER_FOUNDING_SEEDS"))
     std::istringstream{wish} >> first >> count;
   std::map<std::string, std::size_t> counts;
@@ -544,7 +545,7 @@ CAF_TEST(first members end in one cluster after any faults) {
     CAF_MESSAGE(number << " " << what);
   // Without these events, the run would test nothing.
   for (const auto* what : {"records lost before they were stored", "records lost with their disks", "members joined"})
-    if (count >= 3000 && counts[what] < 10)
+    if (count >= seeds_of(3000) && counts[what] < seeds_of(10))
       CAF_ERROR("too few: " << what);
   CAF_CHECK_EQUAL(failures, 0u);
 }

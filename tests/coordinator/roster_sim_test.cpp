@@ -32,7 +32,7 @@ CAF_TEST(all groups reach the members of the roster or of their placement) {
   // Without these events, the run would test nothing.
   for (const auto* what : {"joins", "leaves", "stays", "promoted", "evicted", "removed", "late goals", "crashes",
                            "leaders", "factors", "adding", "switching", "settled"})
-    if (count >= 200 && counts[what] < 20)
+    if (count >= seeds_of(200) && counts[what] < seeds_of(20))
       CAF_ERROR("too few: " << what);
   CAF_CHECK_EQUAL(failures, 0u);
 }
