@@ -3,11 +3,9 @@
 #define CAF_SUITE wal
 #include <caf/test/unit_test.hpp>
 
-#include <algorithm>
 #include <set>
 
 #include "kommander/testing/wal_conformance.hpp"
-#include "tests/support/seeds.hpp"
 #include "tests/wal/support.hpp"
 #include "tests/wal/wrong_logs.hpp"
 
@@ -30,15 +28,8 @@ struct fixture_on_disk {
   wal_conformance_fixture fixture;
 };
 
-/// The random cases differ only in their seeds. With few seeds, each call runs the next of them.
 void run_all(const std::function<std::string(const wal_conformance_case&)>& run) {
-  static std::size_t calls = 0;
-  const auto cases = wal_conformance_cases();
-  const auto seeds = static_cast<std::size_t>(std::ranges::count(cases, "random", &wal_conformance_case::about));
-  auto turn = calls++;
-  for (const auto& x : cases) {
-    if (x.about == "random" && turn++ % seeds >= kommander::test::seeds_of(seeds))
-      continue;
+  for (const auto& x : wal_conformance_cases()) {
     auto wrong = run(x);
     CAF_MESSAGE(x.about << ": " << x.name << (wrong.empty() ? "" : " -- WRONG: " + wrong));
     CAF_CHECK_EQUAL(wrong, "");
