@@ -5,6 +5,8 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <charconv>
+#include <locale>
 #include <map>
 #include <sstream>
 #include <string_view>
@@ -87,21 +89,80 @@ std::string with_dashes(std::string name) {
   return name;
 }
 
-/// Reads a configuration file with '-' or '_' in its names.
-struct config_with_both_spellings : CLI::ConfigTOML {
+const kommander::setting_info& setting_of(const setting_option& option) {
+  return *std::ranges::find(kommander::all_settings(), option.setting, &kommander::setting_info::name);
+}
+
+/// Returns why CLI11 would read the value in `line` other than it is written. Empty: no reason.
+std::string fault_of_value(const std::string& line) {
+  auto value = line.find('=') == std::string::npos ? std::string{} : line.substr(line.find('=') + 1);
+  auto comment = value.find('#');
+  auto kept = CLI::detail::trim_copy(value.substr(0, comment));
+  auto is_in_quotes = kept.find_first_of("\"'") == 0 && (kept.size() == 1 || kept.back() != kept.front());
+  if (comment != std::string::npos && (is_in_quotes || comment == 0 || !std::isblank(value[comment - 1], {})))
+    return "has # in its value, where a comment begins: use the command line, or another value";
+  if (kept.starts_with('[') && !kept.ends_with(']'))
+    return "begins a list with [, but does not end it with ]: write the list in one line, or a text in quotes";
+  return {};
+}
+
+/// Returns why a line with `item` is refused. Empty: it is accepted.
+std::string fault_of(const CLI::ConfigItem& item) {
+  if (!item.parents.empty())
+    return "is in the section \"" + item.parents.front() + "\", but the file has no sections: remove that name";
+  for (const auto& own : setting_options)
+    if (kommander::detail::option_name(setting_of(own)) == item.name && own.option != "--" + item.name)
+      return "has the name of the library: write \"" + std::string{own.option}.substr(2) + "\"";
+  if (item.inputs.empty() || std::ranges::count(item.inputs, std::string{}) > 0) // CLI11 would set a flag
+    return "has an empty value, perhaps from an unset variable: give a value, or remove the line";
+  return {};
+}
+
+/// Reads a configuration file with '-' or '_' in its names. CLI11 gets one line at a time, because it would ignore a
+/// second line with the same name, and the lines after an open list. The node could then run without authentication.
+struct strict_config : CLI::ConfigTOML {
   std::vector<CLI::ConfigItem> from_config(std::istream& file) const override {
-    auto settings = CLI::ConfigTOML::from_config(file);
-    for (auto& item : settings)
-      item.name = with_dashes(item.name);
+    std::vector<CLI::ConfigItem> settings;
+    std::map<std::string, int> lines;
+    auto number = 0;
+    for (std::string line; std::getline(file, line);) {
+      ++number;
+      std::istringstream alone{line};
+      for (auto& item : CLI::ConfigTOML::from_config(alone)) {
+        item.name = with_dashes(item.name);
+        auto fault = fault_of_value(line);
+        fault = fault.empty() ? fault_of(item) : fault;
+        if (auto [first, is_new] = lines.emplace(item.name, number); fault.empty() && !is_new)
+          fault = "is also set in line " + std::to_string(first->second) + ": remove one of the lines";
+        if (!fault.empty())
+          throw CLI::ConfigError{"the file of --config, line " + std::to_string(number) + ": "
+                                 + (item.name == "++" ? "the line" : item.name) + " " + fault};
+        settings.push_back(std::move(item));
+      }
+    }
     return settings;
   }
 };
+
+/// Returns the check of a number. CLI11 itself would read 0100 as 64, and -1 as the largest number.
+CLI::Validator decimal() {
+  auto check = [](std::string& given) {
+    std::uint64_t number = 0;
+    auto [end, error] = std::from_chars(given.data(), given.data() + given.size(), number);
+    if (error != std::errc{} || end != given.data() + given.size())
+      return given + " is not a number from 0 to 2^64 - 1 in decimal digits";
+    given = std::to_string(number);
+    return std::string{};
+  };
+  return {check, ""};
+}
 
 /// Returns the check of a duration. Its error names the unit, because CAF's configuration has durations like `30s`.
 CLI::Validator milliseconds_within(std::uint64_t low, std::uint64_t high) {
   CLI::Range range{low, high};
   auto check = [range](std::string& given) {
-    auto error = range(given);
+    auto error = decimal()(given);
+    error = error.empty() ? range(given) : error;
     return error.empty() ? error : error + ". Write a number of milliseconds, without a unit.";
   };
   return {check, range.get_description()};
@@ -118,7 +179,7 @@ void declare_setting(CLI::App& app, const char* option, const kommander::setting
       app
         .add_option_function<std::uint64_t>(
           option, [to](std::uint64_t x) { *to = T{x}; }, text + " In milliseconds.")
-        ->check(milliseconds_within(limits.low, limits.high))
+        ->transform(milliseconds_within(limits.low, limits.high))
         ->default_str(std::to_string(to->count()));
     } else if constexpr (std::is_enum_v<T>) {
       std::vector<std::string> names;
@@ -131,7 +192,7 @@ void declare_setting(CLI::App& app, const char* option, const kommander::setting
         ->transform(CLI::IsMember(names, with_dashes))
         ->default_str(names[static_cast<std::size_t>(*to)]);
     } else if constexpr (std::is_unsigned_v<T>) {
-      auto* added = app.add_option(option, *to, text)->capture_default_str();
+      auto* added = app.add_option(option, *to, text)->transform(decimal())->capture_default_str();
       if (limits.high != 0)
         added->check(CLI::Range(limits.low, limits.high));
     } else {
@@ -155,7 +216,7 @@ void declare_others(CLI::App& app, kommander::raft_config& raft) {
 
 void declare(CLI::App& app, command_line& line, options& out) {
   app.set_config("--config", "", "File with options, a line each: raft-nodename = n1");
-  app.config_formatter(std::make_shared<config_with_both_spellings>());
+  app.config_formatter(std::make_shared<strict_config>());
   app.allow_config_extras(CLI::config_extras_mode::error); // a misspelt name must not be ignored
   app.set_help_all_flag("--long-help", "Print this help with all settings, and exit");
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");
@@ -171,10 +232,9 @@ void declare(CLI::App& app, command_line& line, options& out) {
     ->multi_option_policy(CLI::MultiOptionPolicy::Join); // the configuration file splits values at commas
   app.add_option("--join", line.join, "Join the cluster of these members: name@host:port,...")
     ->multi_option_policy(CLI::MultiOptionPolicy::Join);
-  for (const auto& [option, name, group] : setting_options) {
-    app.option_defaults()->group(group);
-    declare_setting(app, option, *std::ranges::find(kommander::all_settings(), name, &kommander::setting_info::name),
-                    out.raft);
+  for (const auto& own : setting_options) {
+    app.option_defaults()->group(own.group);
+    declare_setting(app, own.option, setting_of(own), out.raft);
   }
   app.option_defaults()->group(groups::storage);
   app
@@ -212,6 +272,7 @@ void declare_discovery(CLI::App& app, command_line& line, options& out) {
     .add_option("--discovery-port", line.discovery_port,
                 "With dns: Raft port at each address (default: --raft-port). With multicast: UDP port "
                 "(default: 19790)")
+    ->transform(decimal())
     ->check(CLI::Range(1, 65'535));
   auto set_interval = [&out](std::uint32_t x) {
     out.dns.refresh = out.multicast.interval = std::chrono::milliseconds{x};
@@ -220,7 +281,7 @@ void declare_discovery(CLI::App& app, command_line& line, options& out) {
     .add_option_function<std::uint32_t>(
       "--discovery-interval", set_interval,
       "Milliseconds between two look-ups (default: 30000) or announcements (default: 5000)")
-    ->check(milliseconds_within(50, 3'600'000));
+    ->transform(milliseconds_within(50, 3'600'000));
   app.add_option("--discovery-group", out.multicast.group, "With multicast: address of the group")
     ->capture_default_str();
   app.add_option("--discovery-interface", out.multicast.interface,

@@ -31,13 +31,6 @@ void check_for_empty_values(const CLI::App& app, int argc, char** argv) {
   }
 }
 
-/// Refuses a line "join =" of the configuration file, for the same reason.
-void check_file_for_empty_values(const CLI::App& app) {
-  for (const auto* option : app.get_options())
-    if (std::ranges::find(option->results(), std::string{}) != option->results().end())
-      refuse_empty_value(*option);
-}
-
 /// Returns the members in the value of `option`. In a value of the configuration file, there are line ends between them.
 std::vector<kommander::named_node> read_members(const std::string& option, std::string value) {
   std::ranges::replace(value, '\n', ',');
@@ -161,7 +154,6 @@ std::variant<options, early_end> parse(int argc, char** argv) {
   try {
     check_for_empty_values(app, argc, argv);
     app.parse(argc, argv);
-    check_file_for_empty_values(app);
     apply_settings(app, out.raft);
     apply_members(app, line, out);
     apply_discovery(app, line, out);
@@ -178,7 +170,7 @@ std::variant<options, early_end> parse(int argc, char** argv) {
     std::string text = x.what();
     if (const std::string before = "INI was not able to parse "; text.starts_with(before))
       text = "the file of --config has the unknown option \"" + text.substr(before.size()) + "\"";
-    return early_end{bad_usage, text + "\nAll options: kommander-server --help"};
+    return early_end{bad_usage, text + "\nOptions: kommander-server --help. All options: --long-help"};
   } catch (const early_end& end) {
     return end;
   }

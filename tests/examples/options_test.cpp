@@ -314,7 +314,41 @@ CAF_TEST(unknown names and empty values in the configuration file are refused) {
   options_file misspelt{"wal-adapter = memory\nraft-nodenam = n1\n"};
   refused({"--config", misspelt.path()}, {"raft-nodenam"});
   options_file empty{"wal-adapter = memory\nraft-port = 1\njoin =\n"};
-  refused({"--config", empty.path()}, {"--join", "empty"});
+  refused({"--config", empty.path()}, {"line 3: join", "empty"});
+}
+
+CAF_TEST(a setting that the configuration file has twice is refused) {
+  for (const std::string between : {"wal-writers = 2\n", "# a comment\n", ""}) {
+    options_file mode{"wal-adapter = memory\nnode-auth-mode = disabled\n" + between + "node_auth_mode = mutual-tls\n"};
+    refused({"--config", mode.path()}, {"node-auth-mode is also set in line 2"});
+    options_file port{"wal-adapter = memory\nclient-port = 7101\n" + between + "client-port = 7102\n"};
+    refused({"--config", port.path()}, {"client-port"});
+    options_file flag{"wal-adapter = memory\nenable-pre-vote = true\n" + between + "enable-pre-vote = false\n"};
+    refused({"--config", flag.path()}, {"enable-pre-vote"});
+  }
+}
+
+CAF_TEST(a value of the configuration file is read as it is written or refused) {
+  for (const std::string line : {"allow-unauthenticated-cluster =", "allow-unauthenticated-cluster = \"\"",
+                                 "zone = [a]1", "zone = [rack", "cluster-id = a#b", "cluster-id = \"a #b\""}) {
+    options_file file{"wal-adapter = memory\n" + line + "\nclient-rights = propose-and-read\n"};
+    refused({"--config", file.path()}, {"line 2: " + line.substr(0, line.find(' '))});
+  }
+  options_file file{
+    "wal-adapter = memory # for a test\nzone = \"[a]1\"\nheartbeat-interval = 0100\nwal-writers = 010\n"};
+  auto read = accepted({"--config", file.path()}).raft;
+  CAF_CHECK_EQUAL(read.zone, "[a]1");
+  CAF_CHECK_EQUAL(read.heartbeat_interval.count(), 100);
+  CAF_CHECK_EQUAL(read.wal_writers, 10u);
+  for (const std::string number : {"-1", "99999999999999999999999"})
+    refused({"--wal-adapter", "memory", "--snapshot-bytes-max=" + number}, {"--snapshot-bytes-max", number});
+}
+
+CAF_TEST(the errors for a configuration file of the library name the remedy) {
+  options_file section{"[kommander]\nwal-adapter = memory\n"};
+  refused({"--config", section.path()}, {"line 1", "\"kommander\"", "no sections"});
+  options_file name{"wal-adapter = memory\nauth_mode = mutual_tls\n"};
+  refused({"--config", name.path()}, {"line 2: auth-mode", "write \"node-auth-mode\""});
 }
 
 CAF_TEST(the server accepts the arguments of the example for Kubernetes) {
