@@ -59,6 +59,11 @@ std::string replaced(std::string name, char from, char to) {
   return name;
 }
 
+std::string in_lower_case(std::string name) {
+  std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return name;
+}
+
 /// Returns the path of the configuration file, which may not exist. A template, because only CAF 0.17 has the member.
 std::string file_of(const auto& config) {
   if constexpr (cafx::major_version == 0)
@@ -240,7 +245,10 @@ void setting_group::check_name(const std::string& name, const caf::config_value&
 }
 
 void setting_group::init(caf::actor_system&) {
-  if (auto path = file_of(config); is_cut_off(path))
+  auto path = file_of(config);
+  if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
+    refuse("the configuration file " + path + " is a folder: name a file");
+  if (is_cut_off(path))
     refuse("the configuration file " + path
            + " ends within a block, a list or a value, and CAF ignores that part: add the missing }, ] or value");
   for (const auto& [name, value] : caf::content(config)) {
@@ -253,7 +261,7 @@ void setting_group::init(caf::actor_system&) {
     else if (group == nullptr && find(name) != nullptr && options.qualified_name_lookup("global", name) == nullptr)
       refuse(name + " is set outside of a group, where no option reads it: put it into the block " + group_name
              + " { … }");
-    else if (group != nullptr && is_similar(name, group_name))
+    else if (group != nullptr && is_similar(in_lower_case(name), group_name))
       for (const auto& [key, x] : *group)
         if (find(key) != nullptr && options.qualified_name_lookup(name, key) == nullptr)
           refuse(name + "." + key + " is set, but the group's name is " + group_name);

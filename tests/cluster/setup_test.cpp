@@ -214,6 +214,7 @@ CAF_TEST(a node does not start with an invalid setting in the file) {
                 "kommander.security is a group, but there is no such setting");
   check_refused(block("auth-mode=\"shared_secret\"", "Kommander"),
                 "Kommander.auth-mode is set, but the group's name is kommander");
+  check_refused(block("auth-mode=\"shared_secret\"", "KOMMANDER"), "KOMMANDER.auth-mode is set");
   if (cafx::major_version == 0) { // CAF 1.x converts such texts, and has no sections
     check_refused("[kommander]\nport=70000\nport=1\n", "port is 70000");
     check_refused(block("port=\"4000\""), "port is \"4000\", but must be 0 to 65535");
