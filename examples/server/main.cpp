@@ -17,6 +17,7 @@
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <thread>
 
 using namespace kommander;
 
@@ -146,8 +147,9 @@ int serve(caf::actor_system& system, const server::options& options, const serve
     return EXIT_FAILURE;
   }
   caf::scoped_actor self{system};
-  // As one piece, because another thread writes log lines to the same stream.
-  std::cout << options.raft.effective_node_name() + " is up (process " + std::to_string(getpid()) + ")\n" << std::flush;
+  // In a thread, because a full pipe must not delay the signals. As one piece, because the log uses the same stream.
+  std::jthread greeting{[line = options.raft.effective_node_name() + " is up (process " + std::to_string(getpid())
+                                + ")\n"] { std::cout << line << std::flush; }};
   server::report_readiness(system, *node);
   auto is_over = false;
   for (auto signal = 0; !is_over && sigwait(&signals, &signal) == 0;) {
@@ -165,6 +167,7 @@ int serve(caf::actor_system& system, const server::options& options, const serve
     std::cerr << stopped.error().message << '\n';
   report_digests(self, ledger, options.digest_file);
   self->send_exit(ledger, caf::exit_reason::user_shutdown); // the ledger may wait for a disk
+  greeting.join();
   std::cout << options.raft.effective_node_name() << " has stopped" << std::endl;
   return EXIT_SUCCESS;
 }

@@ -283,6 +283,15 @@ CAF_TEST(a server continues when its output has no reader) {
   CAF_CHECK_EQUAL(server.wait(), 0);
 }
 
+CAF_TEST(a server ends after a signal although its output is a full pipe from the start) {
+  scratch dir;
+  auto port = std::to_string(free_port());
+  program server{server_words(dir, port), R"(head -c 65536 /dev/zero; exec "$@")"}; // the size of a pipe on Linux
+  CAF_CHECK(takes_lines(dir, port, 10));
+  server.send(SIGTERM);
+  CAF_CHECK_EQUAL(server.wait(), -SIGALRM);
+}
+
 CAF_TEST(a server with closed standard streams writes no output into its files) {
   scratch dir;
   auto port = std::to_string(free_port());
