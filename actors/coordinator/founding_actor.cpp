@@ -78,6 +78,8 @@ private:
           [this, peer = to, asked_at = core_.now()](const founding_reply& reply) {
             core_.tick(now());
             core_.answered(peer, reply, asked_at);
+            if (reply.code == status::invalid_argument)
+              refuser_ = peer;
             drive();
           },
           [](const caf::error&) {}); // the next question follows
@@ -122,8 +124,8 @@ private:
   void report_missing() {
     if (core_.last_refusal() != told_refusal_) {
       told_refusal_ = core_.last_refusal();
-      log_->error("a first member refuses to found the cluster: {}. Start all first members with the same list",
-                  told_refusal_);
+      log_->error("{} refuses to found the cluster: {}. Start all first members with the same list",
+                  parts_.links->name_of(refuser_), told_refusal_);
     }
     if (now() < report_at_)
       return;
@@ -140,6 +142,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   founding_core core_;
   std::vector<std::pair<founding_promise, founding_reply>> waiting_; ///< Answers that wait for the disk.
+  node_id refuser_;                                                  ///< Sender of the last refusal.
   std::string told_refusal_;
   time_point report_at_{};
   bool is_over_ = false;

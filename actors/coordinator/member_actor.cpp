@@ -231,7 +231,7 @@ private:
     auto change = core_.take_request();
     if (!change)
       return;
-    auto contact = next_contact();
+    auto contact = core_.leads_alone() ? node_id{} : next_contact(); // the links may lead to former members
     if (!contact && change->what == member_step::join && parts_.options.joins && !core_.known().version)
       return core_.answered({status::errored, {}, {}, "this node does not know a member yet that could accept it"});
     if (core_.introduces_itself()) {
@@ -264,6 +264,7 @@ private:
   /// The last voter of a cluster cannot leave, because all acknowledged writes would be lost. A later request would
   /// fail, too.
   void refuse_leave(const std::string& reason) {
+    log_->warn("this node stays in the cluster: {}", reason);
     core_.stay();
     std::erase_if(waiting_, [&](waiting& caller) {
       if (caller.what == wish::left)
@@ -430,7 +431,8 @@ private:
       return {};
     return "this node needs a snapshot of partition " + to_string(*hindered_.begin())
            + ", since its leader's log is compacted, and the state machine there exports no state. Run the members "
-             "with a full_state_machine, which has export_state and import_state";
+             "with a full_state_machine, which has export_state and import_state. If they have one, the log of the "
+             "leader has the error of its export";
   }
 
   std::string trouble_of(const waiting& caller) const {

@@ -57,6 +57,11 @@ public:
     return wants() || unheard_since_;
   }
 
+  /// True if this node is the only member, and partition 0 has a leader.
+  [[nodiscard]] bool leads_alone() const noexcept {
+    return roster_.members.size() == 1 && self() != nullptr && !unheard_since_;
+  }
+
   [[nodiscard]] bool has_left() const noexcept {
     return left_;
   }

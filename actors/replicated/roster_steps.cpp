@@ -132,7 +132,8 @@ roster_outcome leave(cluster_roster& roster, member_info& member, bool evicted) 
   auto stays = [&](const member_info& x) { return x.id != member.id && x.role == member_role::voter; };
   if (member.role != member_role::leaving && std::ranges::none_of(roster.members, stays))
     return roster_refused(status::insufficient_voters, name(member) + " cannot leave: roster version "
-                                                         + to_string(roster.version) + " has no other voter");
+                                                         + to_string(roster.version)
+                                                         + " has no other voter. Add a node first, or stop this one");
   if (member.role == member_role::voter && !member.maintenance && !has_other_leader(roster, member.id))
     return roster_refused(status::insufficient_voters, name(member)
                                                          + " cannot leave: all other voters are in maintenance, and "

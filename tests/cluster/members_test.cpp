@@ -81,6 +81,20 @@ CAF_TEST(the last voter cannot leave and keeps its acknowledged entries) {
   x.check();
 }
 
+CAF_TEST(the last voter of a cluster that has shrunk does not wait for former members) {
+  keyed_cluster x{{.seed = 1}};
+  for (std::size_t number : {3, 2}) {
+    CAF_REQUIRE_EQUAL(change_of(x, number, leave_cluster()).code, status::success);
+    x.nodes->crash(number);
+  }
+  CAF_REQUIRE(x.wait_for_voters({1}));
+  x.nodes->crash(1); // the start makes links to all first members
+  CAF_REQUIRE(x.nodes->start(1).ok());
+  x.nodes->propose_surely(partition_id{0}, "t", "it leads");
+  for (auto i = 0; i < 3; ++i)
+    CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(1s)).code, status::insufficient_voters);
+}
+
 CAF_TEST(a learner does not replace the last voter) {
   keyed_cluster x{{.seed = 2, .nodes = 1}};
   auto number = x.add_node();

@@ -184,7 +184,8 @@ CAF_TEST(the last voter does not leave) {
   CAF_CHECK_EQUAL(x.word(step_of(step::leave, 1)), "changed");
   for (auto evicted : {false, true}) {
     CAF_CHECK_EQUAL(x.word(step_of(step::leave, 2, evicted)), "insufficient_voters");
-    CAF_CHECK_EQUAL(x.last.reason, "node 2 cannot leave: roster version 3 has no other voter");
+    CAF_CHECK_EQUAL(x.last.reason,
+                    "node 2 cannot leave: roster version 3 has no other voter. Add a node first, or stop this one");
   }
   CAF_CHECK_EQUAL(x.word(step_of(step::stay, 1)), "changed"); // as a learner
   CAF_CHECK_EQUAL(x.word(step_of(step::leave, 2)), "insufficient_voters");
