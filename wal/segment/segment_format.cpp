@@ -1,6 +1,9 @@
 #include "wal/segment/segment_format.hpp"
 
+#include <endian.h>
 #include <xxhash.h>
+
+#include <cstring>
 
 #include "kommander/detail/encoding.hpp"
 
@@ -14,9 +17,8 @@ constexpr std::size_t number_bytes = 8;
 
 std::uint64_t number_at(std::string_view text, std::size_t offset) noexcept {
   std::uint64_t number = 0;
-  for (auto i = number_bytes; i > 0; --i)
-    number = (number << 8) | static_cast<std::uint8_t>(text[offset + i - 1]);
-  return number;
+  std::memcpy(&number, text.data() + offset, number_bytes);
+  return le64toh(number);
 }
 
 bool has_index(action what) noexcept {

@@ -57,7 +57,7 @@ public:
       log_.expect(found.boundary == m.boundary, "the boundary" + name + " differs from the model's");
       log_.expect(found.commit == m.commit, "the commit hint" + name + " differs from the model's");
       log_.expect(found.kept == m.kept, "the kept state" + name + " differs from the model's");
-      log_.expect_holds(partition, m.entries);
+      log_.expect_holds(partition, found, m.entries);
     }
   }
 

@@ -116,7 +116,10 @@ entries subject::read(std::uint64_t partition, std::uint64_t first, std::uint64_
 }
 
 entries subject::all(std::uint64_t partition) {
-  auto found = recover(partition);
+  return all(partition, recover(partition));
+}
+
+entries subject::all(std::uint64_t partition, const recovered_partition& found) {
   if (found.last == found.boundary.index)
     return {};
   return read(partition, found.boundary.index.value() + 1, found.last.value());
@@ -145,8 +148,12 @@ void subject::expect_equal(std::uint64_t found, std::uint64_t expected, const st
 }
 
 void subject::expect_holds(std::uint64_t partition, const entries& expected) {
+  expect_holds(partition, recover(partition), expected);
+}
+
+void subject::expect_holds(std::uint64_t partition, const recovered_partition& recovered, const entries& expected) {
   auto name = "partition " + std::to_string(partition);
-  auto found = all(partition);
+  auto found = all(partition, recovered);
   expect_equal(found.size(), expected.size(), "the number of entries of " + name);
   if (auto wrong = std::ranges::mismatch(found, expected).in2; wrong != expected.end())
     expect(false, "an entry of " + name + " is not what was written at " + to_string(wrong->index) + " in term "

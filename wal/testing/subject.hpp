@@ -83,6 +83,7 @@ public:
   entries read(std::uint64_t partition, std::uint64_t first, std::uint64_t last, std::size_t bytes_max = SIZE_MAX);
   /// Returns all entries of a partition.
   entries all(std::uint64_t partition = 1);
+  entries all(std::uint64_t partition, const recovered_partition& found);
   /// Returns the indexes of all recovered configurations.
   std::vector<std::uint64_t> configurations(std::uint64_t partition = 1);
 
@@ -91,6 +92,8 @@ public:
   static void expect(bool holds, const std::string& what);
   static void expect_equal(std::uint64_t found, std::uint64_t expected, const std::string& what);
   void expect_holds(std::uint64_t partition, const entries& expected);
+  /// The same with the result of a recovery, which reads the whole log.
+  void expect_holds(std::uint64_t partition, const recovered_partition& recovered, const entries& expected);
   void expect_state(std::uint64_t partition, std::uint64_t term, std::uint64_t voted_for);
   void expect_commit(std::uint64_t partition, std::uint64_t commit);
   void expect_boundary(std::uint64_t partition, log_position boundary);
