@@ -19,6 +19,9 @@ constexpr std::chrono::milliseconds stop_time_max{4000};
 /// Part of that time in which the node transfers its leaderships.
 constexpr std::chrono::milliseconds hand_over_time_max{2500};
 
+/// Part of that time for the last writes, and to close the log and the links. State machines have the rest, and at least as much.
+constexpr std::chrono::milliseconds closing_time{1000};
+
 /// Heartbeat intervals without a completed transfer after which the node stops waiting. A voter that has just started
 /// needs two before it can take over.
 constexpr int hand_over_silence_max = 3;
@@ -475,8 +478,9 @@ void node_impl::end_partitions() {
   phase_ = node_phase::ending_partitions;
   to_hand_over_.clear();
   end_services("this node is stopping");
+  auto rest = std::chrono::duration_cast<std::chrono::milliseconds>(stop_deadline_ - now());
   for (const auto& [id, partition] : partitions_)
-    send(partition.actor, partition_stop{});
+    send(partition.actor, partition_stop{false, std::max(rest - closing_time, closing_time)});
   continue_stop();
 }
 

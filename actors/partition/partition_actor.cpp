@@ -13,9 +13,6 @@ namespace {
 /// Minimum time between two log lines about unknown senders.
 constexpr duration unknown_sender_log_interval = std::chrono::minutes{1};
 
-/// Maximum time for which a stop waits for the state machine's last answer.
-constexpr std::chrono::milliseconds machine_time_at_stop{1000};
-
 /// Returns the index of the kept state. The state machine holds everything up to it, and delivery begins after it.
 log_index kept_index(const recovered_partition& recovered) noexcept {
   return recovered.kept ? recovered.kept->index : log_index{};
@@ -155,6 +152,8 @@ void partition_impl::on_messages(const peer_messages& received) {
       log_unknown_sender(message.from);
     else if (const auto* beat = std::get_if<heartbeat>(&message.body))
       note_snapshot_required(beat->snapshot_required);
+    else if (const auto* reply = std::get_if<heartbeat_reply>(&message.body); reply != nullptr && halt_)
+      note_working_voter(message.from, *reply);
     if (core_.leader_id() == message.from && core_.current_term() == message.term) {
       auto at = now();
       freshness_.heard(message, at, delivery_.handled(), core_.log());
@@ -254,7 +253,11 @@ void partition_impl::on_read(wal_read_done& found) {
 
 void partition_impl::on_stop(const partition_stop& request) {
   if (stopping_) {
-    stops_now_ = true;
+    if (!std::exchange(stops_now_, true) && delivery_.is_outstanding() && !halt_ && !was_removed_)
+      log_->warn(
+        "partition {}: the state machine has not answered before the stop; the next start delivers the entries "
+        "from {} on as new ones",
+        partition_.value(), delivery_.handled().value() + 1);
     return continue_stop();
   }
   if (works())
@@ -265,7 +268,7 @@ void partition_impl::on_stop(const partition_stop& request) {
              was_removed_ ? "the partition was removed before the entries were applied on this node; they may be lost"
                           : "the node stopped before the entries were committed; they may still be committed");
   if (delivery_.is_outstanding() && !was_removed_)
-    delayed_send(this, machine_time_at_stop, partition_stop{});
+    delayed_send(this, request.machine_time, partition_stop{});
   continue_stop();
 }
 

@@ -76,6 +76,7 @@ struct ticket_alarm {};
 /// Ends the partition after its callers have their answers and its current writes are complete.
 struct partition_stop {
   bool removed = false; ///< True if the partition was removed from this node. False if the node stops.
+  std::chrono::milliseconds machine_time{1000}; ///< Maximum wait for the last answer of the state machine.
 };
 
 using partition_actor =

@@ -106,7 +106,7 @@ membership session::members() {
   }
   if (!seen.roster.version)
     throw ending{exit_status::refused,
-                 "the node at " + to_string(seen.self.address)
+                 "the node with the Raft port " + to_string(seen.self.address)
                    + " belongs to no cluster yet. A new cluster begins when all its first members "
                      "run: start the missing ones, which the log of the node names. If the node joins a cluster or has "
                      "an empty disk, ask another node"};

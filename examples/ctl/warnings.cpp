@@ -267,7 +267,7 @@ void add_failures(const survey& seen, std::vector<warning>& out) {
       out.push_back({true,
                      capital(partitions_text(partitions)) + (partitions.size() == 1 ? " has" : " have") + " stopped on "
                        + seen.name_of(node.member.id) + ": " + reason,
-                     "Correct the cause, and start the node again.", partitions});
+                     "If this names no other remedy: correct the cause, and start the node again.", partitions});
   }
 }
 

@@ -265,7 +265,8 @@ void warn_of_leaders(const cluster_facts& facts, const partition_table& partitio
 void warn_of_replica(const std::string& name, const partition_status& replica, json& out) {
   auto where = "Partition " + to_string(replica.partition) + " on " + name;
   if (!replica.failure.empty())
-    out.push_back(warning(where + " has stopped: " + replica.failure, "Correct the cause and start " + name + " again.",
+    out.push_back(warning(where + " has stopped: " + replica.failure,
+                          "If this names no other remedy: correct the cause, and start " + name + " again.",
                           replica.partition));
   if (replica.quarantined)
     out.push_back(warning(where + " may lack acknowledged entries, so it does not vote.",

@@ -277,8 +277,10 @@ CAF_TEST(data that are only in the log are restored from the log) {
     stored_node old{"n1", files / "old", {}, false};
     CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
     auto poison = call(old.node, propose{first, "text", "poison"});
-    CAF_REQUIRE(poison.ok());
-    CAF_REQUIRE(test::eventually([&] { return call(old.node, rollback_proposal{first, poison->ticket}).ok(); }));
+    CAF_REQUIRE(!poison.ok());
+    auto ticket = parse_timestamp(poison.error().message.substr(poison.error().message.rfind(' ') + 1));
+    CAF_REQUIRE(ticket);
+    CAF_REQUIRE(test::eventually([&] { return call(old.node, rollback_proposal{first, *ticket}).ok(); }));
     for (std::uint64_t i = 1; i <= 100; ++i)
       CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
     auto sealed = seal_backup(backup, copy_all(old, backup));

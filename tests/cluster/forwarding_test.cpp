@@ -497,6 +497,20 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
       "each replica has the other entries");
 }
 
+CAF_TEST(a proposal that throws is no success and its repetition names the removal) {
+  word_cluster x;
+  auto follower = x.leader_of(p) == 1 ? 2u : 1u;
+  propose request{p, "a", "poison"};
+  request.client = client_id{7};
+  request.sequence = 1;
+  auto first = x.get<propose_result>(follower, request);
+  CAF_CHECK_EQUAL(first.code, status::pending);
+  x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");
+  x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
+  CAF_CHECK_EQUAL(x.get<propose_result>(follower, request).reason,
+                  "entry " + to_string(first.index) + " is removed: the state machine has thrown");
+}
+
 CAF_TEST(each rollback removes one of two entries with the same ticket) {
   word_cluster x{{.nodes = 1}};
   auto ticket =

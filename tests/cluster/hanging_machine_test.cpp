@@ -116,6 +116,37 @@ CAF_TEST(a node with a hanging state machine does not replace a dead leader) {
   }
 }
 
+CAF_TEST(a leader that stops does not hand over to a node that still restores its entries) {
+  for (std::size_t distance : {1, 2}) {
+    gated_cluster cluster;
+    auto leader = cluster.leader_of(p);
+    auto restoring = (leader + distance - 1) % 3 + 1;
+    cluster.check_replicas();
+    CAF_REQUIRE(cluster.stop(restoring).code == status::success);
+    cluster.gates->closed = {restoring};
+    CAF_REQUIRE(cluster.start(restoring).ok());
+    cluster.scheduler.run_for(2s); // less than `machine_stall_timeout`
+    CAF_REQUIRE(!cluster.status_of(restoring).restored);
+    CAF_REQUIRE(cluster.stop(leader).code == status::success);
+    CAF_CHECK(cluster.status_of(6 - leader - restoring).role == raft_role::leader);
+  }
+}
+
+CAF_TEST(a stop waits two seconds for a slow state machine so that its entries are restored) {
+  gated_cluster cluster{1, 1};
+  cluster.gates->closed = {1};
+  cluster.propose_later(1, p, "slow");
+  cluster.scheduler.run_for(100ms);
+  auto stopped = cluster.ask<operation_result>(cluster.node(1), kommander::stop{});
+  cluster.scheduler.run_for(2s);
+  cluster.gates->open(1);
+  CAF_CHECK(cluster.await(stopped).code == status::success);
+  cluster.crash(1);
+  CAF_REQUIRE(cluster.start(1).ok());
+  CAF_REQUIRE(cluster.scheduler.run_until([&] { return cluster.journal_of(1).size(p) == 2; }, 30s));
+  CAF_CHECK(cluster.journal_of(1).of(p).back().restored);
+}
+
 CAF_TEST(a single node with a hanging state machine still leads) {
   gated_cluster cluster{1, 1};
   auto term = cluster.status_of(1).term;

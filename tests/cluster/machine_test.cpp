@@ -77,7 +77,7 @@ CAF_TEST(a state machine that throws stops only its partition on its node) {
   for (std::size_t i = 1; i <= 3; ++i)
     events.push_back(cluster.listen(i));
   auto answer = send(cluster, {"poison"});
-  CAF_REQUIRE(answer.code == status::success);
+  CAF_REQUIRE_EQUAL(answer.code, answer.reason.empty() ? status::success : status::pending); // the leader may throw
   std::size_t victim = 0;
   auto failed = [&] {
     for (std::size_t i = 1; i <= 3; ++i)
@@ -133,6 +133,35 @@ CAF_TEST(an entry that only the state machine of the leader cannot apply is not 
   }
 }
 
+CAF_TEST(a node with a state machine that has thrown never keeps the leadership and is no successor) {
+  for (std::size_t victim = 1; victim <= 3; ++victim) {
+    auto make = [victim](caf::actor_system& system, std::size_t number) {
+      auto apply = [=](const entry& next) {
+        if (next.payload.view() == "poison" && number == victim)
+          throw std::runtime_error{"a bug of one node"};
+      };
+      return system.spawn([=]() -> state_machine::behavior_type {
+        return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+      });
+    };
+    testing::cluster cluster{make};
+    cluster.start_all();
+    cluster.call(cluster.leader_of(p), propose{p, "t", "poison"});
+    cluster.scheduler.run_for(2s);
+    auto term = [&] { return cluster.call(victim, get_partition_status{p})->term; };
+    for (auto i = 0; i < 4; ++i) { // no entry between the transfers shows that the other leader works
+      auto before = term();
+      cluster.call(cluster.leader_of(p), transfer_leadership{p, node_id{victim}});
+      cluster.scheduler.run_for(2s);
+      CAF_CHECK_EQUAL(term(), before + 2);
+    }
+    auto before = term();
+    CAF_CHECK(cluster.stop(cluster.leader_of(p)).code == status::success);
+    cluster.scheduler.run_for(2s);
+    CAF_CHECK_EQUAL(term(), before + 1);
+  }
+}
+
 CAF_TEST(an entry at which every state machine throws can be removed on all nodes) {
   auto corrected = std::make_shared<bool>(false);
   cluster_options options;
@@ -145,7 +174,8 @@ CAF_TEST(an entry at which every state machine throws can be removed on all node
   cluster.start_all();
   cluster.propose_surely(p, "before");
   auto poison = send(cluster, {"poison"});
-  CAF_CHECK(poison.code == status::success); // the entry is committed and remains
+  CAF_CHECK_EQUAL(poison.code, status::pending);
+  CAF_CHECK(poison.reason.ends_with("kommanderctl rollback 1 " + to_string(poison.ticket)));
   CAF_CHECK(poison.reason.find("not applied") != std::string::npos);
   CAF_CHECK(parse_timestamp(poison.reason.substr(poison.reason.rfind(' ') + 1)) == poison.ticket);
   // Each leader refuses further entries, but accepts the decision.
@@ -190,7 +220,7 @@ CAF_TEST(after a restart the error names the entry that the state machine cannot
   cluster.start_all();
   auto events = cluster.listen(1);
   auto answer = send(cluster, {"a", "poison", "b"});
-  CAF_CHECK(answer.code == status::success);
+  CAF_CHECK_EQUAL(answer.code, status::pending);
   auto range = to_string(answer.index - 2) + " to " + to_string(answer.index);
   auto is_told = [&] {
     return count(events, "partition_failed 1: the state machine has thrown at one of the entries " + range) > 0;

@@ -122,7 +122,7 @@ CAF_TEST(the map changes while the state machine does not answer for partition 0
   CAF_CHECK(!lost->done());
   CAF_CHECK(create(nodes, leader).code == status::success);
   auto answer = nodes.await(lost); // the entry is committed, but the state machine does not answer
-  CAF_CHECK(answer.code == status::success);
+  CAF_CHECK_EQUAL(answer.code, status::pending);
   CAF_CHECK(answer.reason.find("not applied on this node") != std::string::npos);
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
@@ -162,4 +162,24 @@ CAF_TEST(a joining node that cannot get a snapshot reports this at once) {
   CAF_CHECK(answer->value->code == status::snapshot_required);
   CAF_CHECK(answer->value->reason.find("partition 1") != std::string::npos);
   CAF_CHECK(answer->value->reason.find("full_state_machine") != std::string::npos);
+}
+
+CAF_TEST(a joining node reports a failed export at once and joins when the export works again) {
+  for (auto partition : {one, zero}) {
+    auto watch = std::make_shared<vault_watch>();
+    auto make = [&](caf::actor_system& system, std::size_t) -> machine_handle {
+      return spawn_vault(system, std::make_shared<vault_disk>(), watch);
+    };
+    testing::cluster nodes{make, often_compacted()};
+    nodes.start_all();
+    fill(nodes, partition);
+    watch->throw_at_export = true;
+    auto number = nodes.add_node();
+    CAF_REQUIRE(nodes.start(number).ok());
+    auto answer = join_of(nodes, number);
+    CAF_CHECK_EQUAL(answer.code, status::snapshot_required);
+    CAF_CHECK(answer.reason.find("partition " + to_string(partition)) != std::string::npos);
+    watch->throw_at_export = false;
+    nodes.wait_until([&] { return join_of(nodes, number).code == status::success; }, "the node joins");
+  }
 }

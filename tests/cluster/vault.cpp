@@ -24,6 +24,8 @@ applied take(vault_disk& disk, vault_watch& watch, partition_id partition, const
 }
 
 state_chunk give(vault_disk& disk, vault_watch& watch, vault_memory& memory, const export_state& x) {
+  if (watch.throw_at_export)
+    throw std::runtime_error{"the store cannot be read"};
   if (x.cursor.empty()) {
     memory.exports[x.session] = disk.states[x.partition].content;
     ++watch.open_exports;

@@ -24,6 +24,7 @@ struct vault_disk {
 /// Faults and counters of the state machine of one node.
 struct vault_watch {
   bool mute_export = false;           ///< Never answers.
+  bool throw_at_export = false;       ///< Throws instead of an export.
   bool refuse_import = false;         ///< Refuses the last part.
   std::function<void()> before_part;  ///< Called before a part of an import is answered.
   std::function<void()> at_import;    ///< Called after a state was installed, before the answer.

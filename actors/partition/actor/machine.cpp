@@ -52,9 +52,9 @@ void partition_impl::on_thrown(const std::string& thrown) {
   auto where = is_known ? "entry " + to_string(first) + " (type \"" + outstanding_type_ + "\")"
                         : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back().index);
   auto remedy =
-    is_known ? "start the node with a corrected state machine, or remove the entry on all nodes: "
-               "rollback_proposal or `kommanderctl rollback` with its ticket, "
-                 + to_string(outstanding_ticket_)
+    is_known ? "start the node with a corrected state machine, or remove the entry on all nodes with "
+               "rollback_proposal and its ticket, or with: kommanderctl rollback "
+                 + to_string(partition_) + " " + to_string(outstanding_ticket_)
              : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
                "A state machine that uses apply_each needs no restart for this";
   auto reason = "the state machine has thrown at " + where + " of partition " + to_string(partition_) + ": "
@@ -97,10 +97,20 @@ bool partition_impl::seeks_successor() {
          && (halt_->handover || now() >= halt_->next_handover);
 }
 
-/// Another leader accepts proposals, so its state machine works. If this replica leads again, it hands over at once.
+/// The state machine of another replica works. If this replica leads, now or later, it hands over at once.
 void partition_impl::note_successor() {
   halt_->next_handover = now();
   halt_->handover_pause = handover_pause_min;
+}
+
+/// Ends the pause of a leader if a voter with all entries reports a working state machine. Partition 0 has no such reports.
+void partition_impl::note_working_voter(node_id peer, const heartbeat_reply& reply) {
+  const auto* self = std::get_if<leader>(&core_.role());
+  if (!partition_ || reply.machine_hangs || self == nullptr || !core_.configurations().current().is_voter(peer))
+    return;
+  if (auto found = self->peers.find(peer);
+      found != self->peers.end() && self->hears(found->second) && found->second.match() >= core_.commit_index())
+    note_successor();
 }
 
 // -- skipped entries --------------------------------------------------------------------------------------------------
@@ -124,6 +134,8 @@ void partition_impl::check_skips() {
   log_->warn("partition {}: entry {} is removed; the state machine continues with the next entry", partition_.value(),
              halt_->entry.value());
   last_skip_ = {halt_->ticket, halt_->entry};
+  refusals_.try_emplace(halt_->ticket,
+                        "entry " + to_string(halt_->entry) + " is removed: the state machine has thrown");
   halt_.reset();
   delivery_.pass();
 }
@@ -167,8 +179,10 @@ bool partition_impl::try_answer(late_answer& late) {
                                  : read_result_of(late.reply, *read));
     return true;
   }
-  if (is_early)
+  if (is_early) { // no success, because an operator may still remove the entry
+    late.result.code = status::pending;
     late.result.reason = "committed, but not applied on this node: " + halt_->reason;
+  }
   deliver_to(late.to, with_refusal(std::move(late.result)));
   return true;
 }

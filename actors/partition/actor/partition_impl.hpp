@@ -280,6 +280,7 @@ private:
   void watch_machine();
   [[nodiscard]] bool seeks_successor();
   void note_successor();
+  void note_working_voter(node_id peer, const heartbeat_reply& reply);
   void check_skips();
   std::optional<caf::result<propose_result>> skip(const hlc_timestamp& ticket);
   /// Answers now, or after the state machine has applied the entry.
@@ -500,7 +501,8 @@ private:
   bool imports_alone_ = false;                     ///< True if the import has only the library's state.
   std::optional<state_snapshot> installed_state_;  ///< For the write that installs the snapshot.
   std::optional<state_snapshot> compaction_state_; ///< For the next compaction.
-  bool snapshot_required_ = false;                 ///< Last report of the leader.
+  bool export_failed_ = false;     ///< True if the state machine has refused the last export for a peer.
+  bool snapshot_required_ = false; ///< Last report of the leader.
 
   std::map<copy_number, running_copy> copies_;
   std::uint64_t last_copy_ = 0;

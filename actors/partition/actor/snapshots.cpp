@@ -80,8 +80,10 @@ void partition_impl::serve_snapshots(raft_output& out) {
   close_snapshots(out.snapshot_closed);
   for (const auto& wanted : out.snapshot_reads) {
     if (exports()) {
-      if (wanted.offset == 0)
+      if (wanted.offset == 0) {
         parts_.counters->snapshots_sent.add();
+        export_failed_ = false;
+      }
       export_.read(wanted);
       continue;
     }
@@ -138,6 +140,7 @@ void partition_impl::ask_machine(const snapshot_export::question& question) {
       return;
     log_->warn("partition {}: the state machine does not export its state for {}: {}", partition_.value(),
                peer ? parts_.links->short_name(peer) : "a copy", text_of(reason));
+    export_failed_ = export_failed_ || peer;
     export_.failed(peer, session);
     continue_exports();
     stepped(0);
@@ -159,9 +162,11 @@ void partition_impl::close_snapshots(const std::vector<snapshot_close>& closed) 
 
 void partition_impl::note_snapshot_required(bool required) {
   if (required && !snapshot_required_)
-    log_->error("partition {}: the leader has compacted entries that this replica needs, and its state machine does "
-                "not export its state. The replica stays behind: use a full_state_machine on all nodes",
-                partition_.value());
+    log_->error(
+      "partition {}: the leader has compacted entries that this replica needs, and its state machine does "
+      "not export its state. The replica stays behind: use a full_state_machine on all nodes, or see the error "
+      "of the export in the leader's log",
+      partition_.value());
   snapshot_required_ = required;
 }
 
@@ -170,7 +175,7 @@ void partition_impl::describe_snapshot(node_id peer, peer_status& result) const 
     return;
   auto sent = export_.sent_to(peer);
   result.snapshot_bytes = sent.value_or(0);
-  if (!exports())
+  if (!exports() || (export_failed_ && !sent))
     result.snapshot = snapshot_progress::snapshot_required;
   else
     result.snapshot = sent ? snapshot_progress::sending : snapshot_progress::waiting;
