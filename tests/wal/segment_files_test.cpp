@@ -2,6 +2,7 @@
 #define CAF_SUITE wal_segment
 #include <caf/test/unit_test.hpp>
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -69,6 +70,24 @@ CAF_TEST(a partition without writes does not keep old segments) {
     log.reset();
     log = open(segment_wal(path, small_segments));
   }
+}
+
+CAF_TEST(writes behind a hole in the newest file are no incomplete last write) {
+  temporary_directory directory{true};
+  auto path = directory / "log";
+  constexpr off_t mebibyte = 1 << 20;
+  const segment_wal_options large{true, 8 * mebibyte};
+  {
+    auto log = open(segment_wal(path, large));
+    for (std::uint64_t i = 1; i <= 40; ++i)
+      write(*log, append(1, i, i, 1, 100'000));
+  }
+  for (const auto& file : std::filesystem::directory_iterator{path}) {
+    auto descriptor = ::open(file.path().c_str(), O_WRONLY);
+    CAF_REQUIRE_EQUAL(fallocate(descriptor, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, mebibyte, 2 * mebibyte), 0);
+    ::close(descriptor);
+  }
+  CAF_CHECK(contains(refusal_to_open(path, large), "a later one is intact"));
 }
 
 CAF_TEST(a damaged record is still reported after it was copied) {

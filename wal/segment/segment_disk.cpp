@@ -95,6 +95,18 @@ bool is_full_disk(int error) noexcept {
   return error == ENOSPC || error == EDQUOT;
 }
 
+std::uint64_t end_of_data(const open_file& file) noexcept {
+  for (off_t end = 0; end >= 0;) {
+    auto data = ::lseek(file.descriptor(), end, SEEK_DATA);
+    if (data < 0)
+      return errno == ENXIO ? static_cast<std::uint64_t>(end) : UINT64_MAX;
+    end = ::lseek(file.descriptor(), data, SEEK_HOLE);
+    if (end <= data)
+      break;
+  }
+  return UINT64_MAX;
+}
+
 result<std::string_view> file_window::view(std::uint64_t offset, std::size_t size) {
   if (offset < begin_ || offset + size > begin_ + content_.size()) {
     auto step = std::clamp(2 * content_.size(), step_min, step_max);

@@ -69,6 +69,9 @@ failure disk_failure(const std::string& file, const std::string& action, int err
 /// True if `error` means that the disk or the quota is full.
 bool is_full_disk(int error) noexcept;
 
+/// Returns an offset behind which the file has only space that was never written. `UINT64_MAX`: unknown.
+std::uint64_t end_of_data(const open_file& file) noexcept;
+
 /// Reads a file in order, in steps that grow. Many files are small, and cleaning needs only a part of one.
 class file_window {
 public:

@@ -49,6 +49,7 @@ result<done> segment_scan::replay_last() {
 /// positions before a checksum is calculated.
 result<bool> segment_scan::has_later_batch(std::uint64_t from, std::uint64_t end) {
   constexpr std::size_t step = std::size_t{1} << 20;
+  end = std::min(end, end_of_data(*segment_.file)); // most of a new file is only reserved
   for (; from < end; from += step) {
     auto piece = window_.view(from, std::min<std::uint64_t>(step, end - from) + head_bytes);
     if (!piece)
