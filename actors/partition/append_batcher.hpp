@@ -6,7 +6,7 @@
 ///    that overlap;
 ///  - the next proposals of callers that were just answered, because most callers propose again at once. This wait
 ///    lasts a few passes of the node's mailbox, which cost an idle node almost nothing.
-/// The last two waits end when the entries have `bytes_max`, or `gather_time_max` after the last write.
+/// The last two waits end with `bytes_max` or `proposals_max`, or `gather_time_max` after the last write.
 #pragma once
 
 #include <algorithm>
@@ -21,6 +21,9 @@ public:
   /// Longest time between two writes, for example if the other nodes are far away.
   static constexpr duration gather_time_max = std::chrono::milliseconds{10};
 
+  /// Number of proposals that pay for a round of their own. The leader then prepares the next round while the followers write.
+  static constexpr std::size_t proposals_max = 64;
+
   /// Maximum number of turns for which entries wait for answered callers.
   static constexpr unsigned turns_max = 4;
 
@@ -29,12 +32,14 @@ public:
   /// Counts a new proposal.
   void proposed(std::size_t bytes) noexcept {
     bytes_ += bytes;
+    ++proposals_;
     awaited_ -= std::min<std::size_t>(awaited_, 1);
   }
 
   /// Begins a new batch after a write.
   void wrote(time_point now) noexcept {
     bytes_ = 0;
+    proposals_ = 0;
     awaited_ = 0;
     written_at_ = now;
   }
@@ -65,13 +70,15 @@ public:
   /// answers.
   [[nodiscard]] bool holds(time_point now, bool writing, bool unanswered) const noexcept {
     auto waits = unanswered || awaited_ > 0;
-    return writing || (waits && bytes_ < bytes_max_ && now - written_at_ < gather_time_max);
+    auto is_full = bytes_ >= bytes_max_ || proposals_ >= proposals_max;
+    return writing || (waits && !is_full && now - written_at_ < gather_time_max);
   }
 
 private:
   std::size_t bytes_max_;
-  std::size_t bytes_ = 0;   ///< Proposed since the last write.
-  std::size_t awaited_ = 0; ///< Answered callers that have not proposed again.
+  std::size_t bytes_ = 0;     ///< Proposed since the last write.
+  std::size_t proposals_ = 0; ///< The same as a number.
+  std::size_t awaited_ = 0;   ///< Answered callers that have not proposed again.
   unsigned turns_left_ = 0;
   bool turn_asked_ = false;
   time_point written_at_{};

@@ -55,6 +55,18 @@ CAF_TEST(enough bytes do not wait for answers) {
   CAF_CHECK(!holds(false, true));
 }
 
+CAF_TEST(enough proposals wait only for the current write) {
+  for (auto i = 0; i < 2; ++i) { // each write begins a new count
+    round(200);
+    for (std::size_t n = 0; n < append_batcher::proposals_max; ++n) {
+      CAF_CHECK(holds(false, true));
+      entries.proposed(1);
+    }
+    CAF_CHECK(!holds(false, true));
+    CAF_CHECK(holds(true));
+  }
+}
+
 CAF_TEST(nothing waits longer than the time allowed after the last write) {
   round(3);
   entries.proposed(10);
