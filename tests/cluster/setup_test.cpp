@@ -163,6 +163,14 @@ CAF_TEST(both spellings of a name are taken) {
   }
 }
 
+CAF_TEST(a node does not start with a folder as its file) {
+  test::temporary_directory folder;
+  app_config config;
+  auto failed = config.parse({"--config-file=" + folder.path()});
+  caf::actor_system system{config};
+  CAF_CHECK(failed || config.raft.refused_setting.find("is a folder") != std::string::npos);
+}
+
 CAF_TEST(a node does not start with a file that is cut off) {
   auto refusal_of = [](const std::string& text) {
     test::temporary_directory folder;
