@@ -22,6 +22,19 @@ propose_result send(virtual_cluster& cluster, std::vector<std::string> payloads)
   return cluster.await(cluster.ask<propose_result>(cluster.node(cluster.leader_of(p)), std::move(x)));
 }
 
+/// Makes state machines of which only that of node `victim` throws at the payload "poison". `victim` may be set later.
+auto throwing_on(const std::size_t& victim) {
+  return [&victim](caf::actor_system& system, std::size_t number) {
+    auto apply = [&victim, number](const entry& next) {
+      if (next.payload.view() == "poison" && number == victim)
+        throw std::runtime_error{"a bug of one node"};
+    };
+    return system.spawn([=]() -> state_machine::behavior_type {
+      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+    });
+  };
+}
+
 } // namespace
 
 CAF_TEST(an entry that the state machine refuses is reported and delivery continues) {
@@ -108,16 +121,7 @@ CAF_TEST(a state machine that throws stops only its partition on its node) {
 CAF_TEST(an entry that only the state machine of the leader cannot apply is not removed) {
   for (auto partition : {p, partition_id{0}}) {
     std::size_t victim = 0;
-    auto make = [&victim](caf::actor_system& system, std::size_t number) {
-      auto apply = [&victim, number](const entry& next) {
-        if (next.payload.view() == "poison" && number == victim)
-          throw std::runtime_error{"a bug of one node"};
-      };
-      return system.spawn([=]() -> state_machine::behavior_type {
-        return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
-      });
-    };
-    testing::cluster cluster{make};
+    testing::cluster cluster{throwing_on(victim)};
     cluster.start_all();
     victim = cluster.leader_of(partition);
     auto ask = [&](auto request) { return cluster.await(cluster.ask<propose_result>(cluster.node(victim), request)); };
@@ -135,16 +139,7 @@ CAF_TEST(an entry that only the state machine of the leader cannot apply is not 
 
 CAF_TEST(a node with a state machine that has thrown never keeps the leadership and is no successor) {
   for (std::size_t victim = 1; victim <= 3; ++victim) {
-    auto make = [victim](caf::actor_system& system, std::size_t number) {
-      auto apply = [=](const entry& next) {
-        if (next.payload.view() == "poison" && number == victim)
-          throw std::runtime_error{"a bug of one node"};
-      };
-      return system.spawn([=]() -> state_machine::behavior_type {
-        return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
-      });
-    };
-    testing::cluster cluster{make};
+    testing::cluster cluster{throwing_on(victim)};
     cluster.start_all();
     cluster.call(cluster.leader_of(p), propose{p, "t", "poison"});
     cluster.scheduler.run_for(2s);

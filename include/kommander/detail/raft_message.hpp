@@ -75,7 +75,7 @@ struct heartbeat_reply {
   bool quiesced = false;      ///< True if the sender needs no further heartbeats.
   bool saturated = false;     ///< True if the sender's disk queue is full, so that it refuses entries.
   bool quarantined = false;   ///< True if the sender's log may lack acknowledged entries, and it has not caught up.
-  bool machine_hangs = false; ///< True if the sender's state machine does not answer.
+  bool machine_hangs = false; ///< True if the sender's state machine hangs, has thrown, or still restores.
 
   friend bool operator==(const heartbeat_reply&, const heartbeat_reply&) = default;
 };
