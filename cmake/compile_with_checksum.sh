@@ -8,5 +8,10 @@ for argument in "$@"; do
   esac
 done
 [ -n "$header" ] || exec "$@"
-rm -f "$header.sum"
+
+# GCC recognizes a precompiled file with `#pragma once` by its bytes, comments included. So ccache must compare the files
+# (depend mode), not the preprocessor's output. The namespace excludes results that were stored without this mode.
+export CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled
+# ccache would take an earlier header for an input, and find no result.
+rm -f "$header" "$header.sum"
 "$@" && md5sum <"$header" >"$header.sum"

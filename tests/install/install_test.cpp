@@ -94,3 +94,23 @@ CAF_TEST(the same application builds against the shared library and runs) {
   there.install("--component shared");
   check_application(there);
 }
+
+#ifdef CXX_LAUNCHER // GCC with ccache
+CAF_TEST(a precompiled header follows a changed comment and is found again in the cache) {
+  elsewhere there{"precompiled"};
+  std::ofstream{there.path("run/all.hxx")} << "#include <point.hpp>\n";
+  std::ofstream{there.path("run/all.cxx")} << "\n";
+  std::ofstream{there.path("run/user.cpp")} << "#include \"./point.hpp\"\n";
+  auto checksum_with = [&](const std::string& comment) {
+    std::ofstream{there.path("run/point.hpp")} << "#pragma once\nstruct point {}; // " << comment << "\n";
+    there.run("CCACHE_DIR=cache sh '" KOMMANDER_SOURCE_DIR "/cmake/compile_with_checksum.sh' " CXX_LAUNCHER
+              " '" CXX_COMPILER "' -I. -x c++-header -include all.hxx -MD -MF all.d -o all.hxx.gch -c all.cxx");
+    there.run("'" CXX_COMPILER "' -I. -include all.hxx -c user.cpp");
+    return content_of(there.path("run/all.hxx.gch.sum"));
+  };
+  auto first = checksum_with("first");
+  fs::remove(there.path("run/all.hxx.gch")); // as in another checkout
+  CAF_CHECK_NOT_EQUAL(checksum_with("second"), first);
+  CAF_CHECK_EQUAL(checksum_with("first"), first);
+}
+#endif
