@@ -7,6 +7,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/coordinator/last_copy_check.hpp"
 
 namespace kommander {
 
@@ -14,6 +15,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
+using status_source = cafx::typed<node_status(get_status)>;
 using member_promise = caf::typed_response_promise<membership_result>;
 
 /// Period of `member_tick`.
@@ -104,6 +106,7 @@ private:
     bool is_repeated = false; ///< True if the answer to an earlier proposal was lost.
     /// Begin of maintenance: number of partitions that the node leads. Unset: not known.
     std::optional<std::uint64_t> leaders = {};
+    std::optional<last_copy_check> check = {}; ///< Set until a leave may begin.
   };
 
   // -- callers --------------------------------------------------------------------------------------------------------
@@ -129,20 +132,17 @@ private:
                        parts_.links->short_name(node)
                          + " cannot leave: without it, no majority of the voters runs. Start " + down + ", or remove "
                          + down + " first");
-    auto deadline = now() + bounded(change.timeout);
-    auto is_own_leave =
-      node == self && (change.what == membership_change::leave || change.what == membership_change::remove);
+    auto is_own_leave = node == self && leaves;
+    waiting caller{0, {}, is_own_leave ? wish::left : wish::other, node, {}, is_own_leave};
+    caller.deadline = now() + bounded(change.timeout);
     if (!is_own_leave) {
-      member_change step;
-      step.what = step_of(change.what);
-      step.node = node;
-      step.expected = change.expected;
-      return wait({0, {}, wish::other, node, step, false, false, {}, deadline});
+      caller.change.what = step_of(change.what);
+      caller.change.node = node;
+      caller.change.expected = change.expected;
     }
-    log_->info("this node leaves the cluster");
-    core_.tick(now());
-    core_.leave();
-    return wait({0, {}, wish::left, self, {}, true, false, {}, deadline});
+    if (leaves)
+      caller.check.emplace(node, member != nullptr && !is_leaving ? voters_without(node) : std::set<node_id>{});
+    return wait(std::move(caller));
   }
 
   static member_step step_of(membership_change change) {
@@ -161,9 +161,58 @@ private:
     auto promise = make_response_promise<member_promise>();
     caller.number = ++last_number_;
     caller.promise = promise;
+    if (caller.check && !caller.check->may_leave().has_value())
+      for (auto node : caller.check->open())
+        ask_for_data(caller.number, node);
     waiting_.push_back(std::move(caller));
     drive();
     return promise;
+  }
+
+  // -- the last copy of the application's data in partition 0 -----------------------------------------------------------
+
+  [[nodiscard]] std::set<node_id> voters_without(node_id node) const {
+    std::set<node_id> voters;
+    for (const auto& member : core_.known().members)
+      if (member.role == member_role::voter && member.id != node)
+        voters.insert(member.id);
+    return voters;
+  }
+
+  void ask_for_data(std::uint64_t number, node_id node) {
+    auto note = [=, this](system_data data) {
+      if (auto found = std::ranges::find(waiting_, number, &waiting::number); found != waiting_.end() && found->check)
+        found->check->answered(node, data);
+      drive();
+    };
+    auto answered = [note](const node_status& answer) {
+      if (answer.partitions.empty() || answer.partitions.front().code != status::success)
+        return note(system_data::unknown);
+      note(answer.partitions.front().snapshot_required ? system_data::missing : system_data::present);
+    };
+    if (auto owner = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer)) // or this node stops
+      request(caf::actor_cast<status_source>(owner), caf::infinite, get_status{{system_partition}, node})
+        .then(answered, [note](const caf::error&) { note(system_data::unknown); });
+  }
+
+  void begin_permitted_leaves() {
+    for (auto& caller : waiting_) {
+      if (!caller.check || caller.check->may_leave() != true)
+        continue;
+      caller.check.reset();
+      if (caller.what == wish::left) {
+        log_->info("this node leaves the cluster");
+        core_.leave();
+      }
+    }
+  }
+
+  [[nodiscard]] membership_result last_copy_refusal(node_id node) const {
+    return result_of(status::snapshot_required,
+                     parts_.links->short_name(node)
+                       + " cannot leave: no other running voter has the application's data of partition 0. Run the "
+                         "members with a full_state_machine, and add a new node. To give the data up, stop the "
+                         "node and remove it with remove_member");
   }
 
   // -- this node ------------------------------------------------------------------------------------------------------
@@ -190,9 +239,10 @@ private:
       auto asked = parts_.links->short_name(last_contact_ ? last_contact_ : parts_.options.self.id);
       core_.answered({status::proposal_timeout, {}, {}, asked + " does not answer"});
     }
+    begin_permitted_leaves();
     ask();
     for (auto& caller : waiting_)
-      if (caller.what == wish::other && (!caller.accepted || is_to_confirm(caller)) && !caller.asks
+      if (caller.what == wish::other && !caller.check && (!caller.accepted || is_to_confirm(caller)) && !caller.asks
           && now() >= caller.again)
         propose(caller);
       else if (is_to_relieve(caller) && !caller.asks && now() >= caller.again)
@@ -371,11 +421,15 @@ private:
   std::optional<membership_result> answer_for(const waiting& caller) {
     if (is_fulfilled(caller))
       return result_of(status::success, {});
+    if (caller.check && caller.check->may_leave() == false)
+      return last_copy_refusal(caller.node);
     if (caller.what == wish::voter && !hindered_.empty())
       return result_of(status::snapshot_required, hindrance());
     if (now() < caller.deadline)
       return std::nullopt;
-    auto goes_on = [this](const waiting& other) { return other.what == wish::left && now() < other.deadline; };
+    auto goes_on = [this](const waiting& other) {
+      return other.what == wish::left && !other.check && now() < other.deadline;
+    };
     if (caller.what == wish::left && std::ranges::none_of(waiting_, goes_on))
       core_.stay(); // the node returns to the partitions that have removed it already
     return result_of(status::proposal_timeout, trouble_of(caller));
@@ -405,19 +459,17 @@ private:
 
   /// Returns the suspected and dead voters if the cluster had no live majority without `node`. Empty: it has one.
   [[nodiscard]] std::string missing_without(node_id node) const {
-    std::size_t voters = 0;
+    auto voters = voters_without(node);
     std::size_t dead = 0;
     std::string names;
-    for (const auto& member : core_.known().members)
-      if (member.role == member_role::voter && member.id != node) {
-        ++voters;
-        const auto* seen = view_ ? view_->find(member.id) : nullptr;
-        if (seen == nullptr || seen->state == liveness::alive)
-          continue;
-        ++dead;
-        names += (names.empty() ? "" : ", ") + parts_.links->short_name(member.id);
-      }
-    return 2 * (voters - dead) > voters ? std::string{} : names;
+    for (auto voter : voters) {
+      const auto* seen = view_ ? view_->find(voter) : nullptr;
+      if (seen == nullptr || seen->state == liveness::alive)
+        continue;
+      ++dead;
+      names += (names.empty() ? "" : ", ") + parts_.links->short_name(voter);
+    }
+    return 2 * (voters.size() - dead) > voters.size() ? std::string{} : names;
   }
 
   /// True if the roster here lacks a removed member. It may be an old version, from before the member had joined.

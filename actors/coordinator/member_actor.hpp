@@ -44,7 +44,7 @@ struct member_parts {
   node_caller_actor caller;
   std::shared_ptr<const node_directory> links;
   wal_writer writer;            ///< Stores `left_cluster_key`.
-  caf::weak_actor_ptr observer; ///< A `join_observer`. Weak, because it owns this actor.
+  caf::weak_actor_ptr observer; ///< A `join_observer` that answers `get_status`. Weak, because it owns this actor.
 };
 
 /// The actor ends with an exit message, and answers all callers before.

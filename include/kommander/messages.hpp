@@ -271,7 +271,8 @@ struct change_membership {
 
 /// Transfers the node's leaderships, removes it from all partitions, and then from the cluster. The node keeps running
 /// and can be stopped after the answer. After a timeout it remains a member. The last voter cannot leave and gets
-/// `insufficient_voters`; to end a cluster, stop its nodes.
+/// `insufficient_voters`; to end a cluster, stop its nodes. The last voter with the application's data of partition 0
+/// gets `snapshot_required`.
 change_membership leave_cluster(std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
 /// Removes any node, which may be dead. If it runs or returns, it joins again by itself.
@@ -286,9 +287,9 @@ change_membership begin_maintenance(node_id node, std::chrono::milliseconds time
 /// Ends the maintenance of a node. The balancer then returns leaderships to it.
 change_membership end_maintenance(node_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// `success`: the change is complete. `insufficient_voters` (no voter would remain), `member_not_found`,
-/// `stale_membership`, `concurrent_membership_change`: nothing has changed. `proposal_timeout`: the change may still
-/// happen, unless `reason` says that it was withdrawn.
+/// `success`: the change is complete. `insufficient_voters` (no voter would remain), `snapshot_required` (data of
+/// partition 0 would be lost), `member_not_found`, `stale_membership`, `concurrent_membership_change`: nothing has
+/// changed. `proposal_timeout`: the change may still happen, unless `reason` says that it was withdrawn.
 struct membership_result {
   status code = status::errored;
   roster_version version; ///< Current version that this node knows.

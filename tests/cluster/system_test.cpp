@@ -112,6 +112,31 @@ CAF_TEST(the map and the roster reach a node that joins although no state machin
   nodes.propose_surely(one, "put", "elsewhere all goes on");
 }
 
+CAF_TEST(the last member with the data of partition 0 leaves only if it is stopped) {
+  auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
+  testing::cluster nodes{make, often_compacted()};
+  nodes.start_all();
+  fill(nodes, zero);
+  for (auto i = 0; i < 2; ++i) {
+    auto number = nodes.add_node();
+    CAF_REQUIRE(nodes.start(number).ok());
+    CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
+  }
+  auto answer_of = [&](std::size_t at, change_membership change) {
+    return nodes.await(nodes.ask<membership_result>(nodes.node(at), std::move(change)));
+  };
+  auto last = nodes.await(nodes.ask<node_status>(nodes.node(3), get_status{})).self.id;
+  CAF_CHECK_EQUAL(answer_of(1, leave_cluster()).code, status::success);
+  CAF_CHECK_EQUAL(answer_of(2, leave_cluster()).code, status::success);
+  for (const auto& refused : {answer_of(3, leave_cluster()), answer_of(4, remove_member(last))}) {
+    CAF_CHECK_EQUAL(refused.code, status::snapshot_required);
+    CAF_CHECK(refused.reason.find("data of partition 0") != std::string::npos);
+  }
+  CAF_CHECK_EQUAL(nodes.await(nodes.ask<membership>(nodes.node(4), get_membership{})).roster.members.size(), 3u);
+  nodes.crash(3);
+  CAF_CHECK_EQUAL(answer_of(4, remove_member(last)).code, status::success);
+}
+
 CAF_TEST(the map changes while the state machine does not answer for partition 0) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_mute(system); };
   testing::cluster nodes{make, often_compacted()};

@@ -122,7 +122,7 @@ void partition_impl::check_skips() {
     auto reason = "entry " + to_string(applied_index) + " of partition " + to_string(partition_)
                   + " was removed, but the state machine of this node has applied it. Restart this node; if its state "
                     "machine stores its data, also delete them";
-    return partition_ ? fail(std::move(reason)) : halt_machine(halt_cause::lacking, std::move(reason));
+    return partition_ ? fail(std::move(reason)) : halt_machine(halt_cause::doubted, std::move(reason));
   }
   if (!halt_ || halt_->cause != halt_cause::thrown || !halt_->entry || !delivery_.may_pass())
     return;

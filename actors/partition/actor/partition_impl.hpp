@@ -250,6 +250,7 @@ private:
     silent,  ///< It does not answer, but may continue. This cause and the following ones occur in partition 0 only.
     ended,   ///< Its actor has ended.
     lacking, ///< It lacks entries that no log holds.
+    doubted, ///< It has not reported its durable index, or has applied a removed entry.
   };
 
   /// Why the state machine gets no further entries, while the partition continues.

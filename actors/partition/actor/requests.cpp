@@ -144,7 +144,8 @@ partition_status partition_impl::describe() {
   result.restored = restored();
   result.quiesced = works() && core_.is_quiesced();
   result.load = describe_load();
-  result.snapshot_required = snapshot_required_ && !core_.is_leader();
+  auto lacks_data = delivery_.state().lacks() || (halt_ && halt_->cause == halt_cause::lacking); // partition 0 only
+  result.snapshot_required = (snapshot_required_ && !core_.is_leader()) || lacks_data;
   result.quarantined = core_.is_quarantined();
   result.failure = failure_.empty() && halt_ ? halt_->reason : failure_;
   if (const auto* self = std::get_if<leader>(&core_.role()))

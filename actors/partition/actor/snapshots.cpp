@@ -26,7 +26,7 @@ void partition_impl::start_delivery() {
     if (works() && partition_)
       fail(std::move(reason));
     else if (works() && !halt_)
-      halt_machine(halt_cause::lacking, std::move(reason));
+      halt_machine(halt_cause::doubted, std::move(reason));
   };
   ask<durable_state>(parts_.machine.full, get_durable_index{partition_, parts_.cluster}, told, refused);
 }
