@@ -172,11 +172,9 @@ private:
   // -- the last copy of the application's data in partition 0 -----------------------------------------------------------
 
   [[nodiscard]] std::set<node_id> voters_without(node_id node) const {
-    std::set<node_id> voters;
-    for (const auto& member : core_.known().members)
-      if (member.role == member_role::voter && member.id != node)
-        voters.insert(member.id);
-    return voters;
+    auto voters = core_.known().in_role(member_role::voter);
+    std::erase(voters, node);
+    return {voters.begin(), voters.end()};
   }
 
   void ask_for_data(std::uint64_t number, node_id node) {
