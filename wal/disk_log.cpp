@@ -11,7 +11,9 @@ namespace {
 using wal_record::tag;
 using wal_record::verdict;
 
-constexpr std::size_t recovery_readahead_bytes = std::size_t{2} << 20;
+/// A read reserves memory for at most this number of entries in advance, and expects at most this size.
+constexpr std::uint64_t reserved_entries_max = 8192;
+constexpr std::size_t expected_bytes_max = std::size_t{64} << 20;
 
 /// Decodes the record under `key`, if there is one. Returns the description of its damage. Empty: none.
 template <class F>
@@ -302,7 +304,7 @@ void disk_log::scan_entries(record_map& records, partition_id partition, log_ind
     is_intact = scan.take(wal_keys::index_of(key), record);
     return is_intact;
   };
-  auto scanned = records.scan(wal_keys::entries_from(partition, into.last + 1), take, recovery_readahead_bytes);
+  auto scanned = records.scan(wal_keys::entries_from(partition, into.last + 1), take, record_map::all_records);
   if (is_intact)
     scan.finish(committed, scanned ? std::string{} : scanned.error().message);
 }
@@ -330,13 +332,16 @@ result<std::vector<entry>> disk_log::read(partition_id partition, log_index firs
       is_full = sum > bytes_max && !entries.empty() && !same_proposal(entries.back(), next);
       if (is_full)
         return false;
+      if (entries.empty()) // the next entries probably have a similar size
+        entries.reserve(std::min({distance(first, last), bytes_max / sum, reserved_entries_max}) + 1);
       entries.push_back(std::move(next));
       ++expected;
       return true;
     };
     auto from = access_to(partition);
-    auto scanned = from.records->scan(
-      {wal_keys::of_entry(partition, first), wal_keys::of_entry(partition, last).successor()}, take, 0);
+    auto scanned =
+      from.records->scan({wal_keys::of_entry(partition, first), wal_keys::of_entry(partition, last).successor()}, take,
+                         std::min(bytes_max, expected_bytes_max));
     auto name = wal_keys::describe_entry(partition, expected);
     if (!scanned)
       return failure{status::storage_failed, name + ": " + scanned.error().message};

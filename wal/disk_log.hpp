@@ -24,6 +24,8 @@ class record_map {
 public:
   using take_record = std::function<bool(std::string_view key, const bytes& record)>;
 
+  static constexpr std::size_t all_records = SIZE_MAX;
+
   virtual ~record_map() = default;
 
   /// Returns the record under `key`. Unset: none.
@@ -32,9 +34,9 @@ public:
   /// Returns the last record in `keys`, with its key. Unset: none.
   virtual result<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) = 0;
 
-  /// Calls `take` with each record in `keys`, in ascending order, until it returns false. `readahead`: bytes to read
-  /// ahead, if the database can do this. 0: its default.
-  virtual result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead) = 0;
+  /// Calls `take` with each record in `keys`, in ascending order, until it returns false. `bytes_wanted`: about the size
+  /// after which `take` returns false, or `all_records`. A database may read ahead accordingly.
+  virtual result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) = 0;
 };
 
 /// Returns the error for a damaged record. `name` is for example "entry 7 of partition 3".

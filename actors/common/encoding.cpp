@@ -56,16 +56,24 @@ void byte_writer::put_bytes(std::string_view x) {
 }
 
 void byte_writer::put(const entry& x) {
-  char head[7 * varint_bytes_max]; // one append for all numbers, because each entry is encoded five times
+  // One append for all but the payload, because each entry is encoded five times.
+  constexpr std::size_t short_type_max = 64;
+  char head[9 * varint_bytes_max + short_type_max];
   auto* end = write_varint(write_varint(head, x.index.value()), x.term.value());
   end = write_varint(write_fixed64(end, x.time.time), x.time.node);
   auto kind = static_cast<std::uint8_t>(x.kind);
   *end++ = static_cast<char>(x.origin.client ? kind | has_origin : kind);
   if (x.origin.client)
     end = write_varint(write_varint(end, x.origin.client.value()), x.origin.sequence);
-  out_.append(std::string_view{head, end});
-  put_bytes(x.type);
-  put_bytes(x.payload.view());
+  end = write_varint(end, x.type.size());
+  if (x.type.size() <= short_type_max) {
+    end = std::ranges::copy(x.type, end).out;
+  } else {
+    out_.append(std::string_view{head, end}).append(x.type);
+    end = head;
+  }
+  end = write_varint(end, x.payload.size());
+  out_.append(std::string_view{head, end}).append(x.payload.view());
 }
 
 // -- byte_reader --------------------------------------------------------------------------------------------------
@@ -135,26 +143,25 @@ hlc_timestamp byte_reader::get_timestamp() {
 }
 
 entry byte_reader::get_entry() {
-  entry x;
-  x.index = get_number<log_index_tag>();
-  x.term = get_number<raft_term_tag>();
-  x.time = get_timestamp();
-  auto kind = get_byte();
-  x.kind = static_cast<entry_kind>(kind & ~has_origin);
-  if ((kind & has_origin) != 0) {
-    x.origin.client = get_number<client_id_tag>();
-    x.origin.sequence = get_varint();
-    if (!x.origin.client)
+  auto index = get_number<log_index_tag>();
+  auto term = get_number<raft_term_tag>();
+  auto time = get_timestamp();
+  auto flagged_kind = get_byte();
+  auto kind = static_cast<entry_kind>(flagged_kind & ~has_origin);
+  entry_origin origin;
+  if ((flagged_kind & has_origin) != 0) {
+    origin.client = get_number<client_id_tag>();
+    origin.sequence = get_varint();
+    if (!origin.client)
       fail(); // each entry has only one valid encoding
   }
   auto type = get_view();
-  x.payload = get_bytes();
-  if (!is_valid(x.kind) || type.size() > 255)
+  auto payload = get_bytes();
+  if (!is_valid(kind) || type.size() > 255)
     fail();
   if (!ok_)
     return {};
-  x.type = type;
-  return x;
+  return {index, term, time, kind, std::string{type}, std::move(payload), origin};
 }
 
 } // namespace kommander

@@ -24,8 +24,10 @@ void delivery_core::push(std::vector<entry> committed) {
   for (auto& committed_entry : committed) {
     auto index = committed_entry.index;
     auto effect = state_.commit(std::move(committed_entry));
+    if (index <= skip_until_)
+      effect.deliver.reset();
     if (!gave_up_)
-      waiting_.push_back({index, index <= skip_until_ ? std::nullopt : std::move(effect.deliver)});
+      waiting_.emplace_back(item{index, {}}).deliver = std::move(effect.deliver);
     if (effect.outcome)
       outcomes_.emplace(index, std::move(*effect.outcome));
   }

@@ -104,10 +104,19 @@ public:
     return held_->items[i];
   }
 
-  void push_back(T item) {
+  void push_back(const T& item) {
+    emplace_back(item);
+  }
+
+  void push_back(T&& item) {
+    emplace_back(std::move(item));
+  }
+
+  template <class... Ts>
+  T& emplace_back(Ts&&... parts) {
     if (!held_)
       held_ = std::make_unique<storage>();
-    held_->items.push_back(std::move(item));
+    return held_->items.emplace_back(std::forward<Ts>(parts)...);
   }
 
   void pop_front() {

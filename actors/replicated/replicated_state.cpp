@@ -31,18 +31,15 @@ entry_outcome refusal(const entry& x, const session_table::answer& known) {
 replicated_state::effect replicated_state::commit(entry x) {
   index_ = x.index;
   milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
-  if (x.origin.client) {
-    auto known = sessions_.commit(x, milliseconds_);
-    if (known.what != session_table::knowledge::fresh)
-      return {std::nullopt, refusal(x, known)};
-  }
-  auto result = commit_kind(std::move(x));
+  auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;
+  auto is_fresh = !known || known->what == session_table::knowledge::fresh;
+  auto result = is_fresh ? commit_kind(std::move(x)) : effect{std::nullopt, refusal(x, *known)};
   if (result.deliver)
     last_delivered_ = index_;
   return result;
 }
 
-replicated_state::effect replicated_state::commit_kind(entry x) {
+replicated_state::effect replicated_state::commit_kind(entry&& x) {
   switch (x.kind) {
     case entry_kind::command: return {std::move(x), std::nullopt};
     case entry_kind::prepared: tickets_.commit(x); return {};
@@ -55,7 +52,7 @@ replicated_state::effect replicated_state::commit_kind(entry x) {
 
 // -- control entries ------------------------------------------------------------------------------------------------
 
-replicated_state::effect replicated_state::commit_control(entry x) {
+replicated_state::effect replicated_state::commit_control(entry&& x) {
   if (is_restored_part(x.payload))
     return {std::move(x), std::nullopt};
   auto cannot_be_read = entry_outcome{status::invalid_argument, {}, {}, "the entry cannot be read"};
@@ -74,7 +71,7 @@ replicated_state::effect replicated_state::commit_control(entry x) {
   return {std::nullopt, entry_outcome{found.code, {}, log_index{found.operation.value()}, std::move(found.reason)}};
 }
 
-replicated_state::effect replicated_state::commit_ownership(entry x, const ownership_change& change) {
+replicated_state::effect replicated_state::commit_ownership(entry&& x, const ownership_change& change) {
   auto found = ownership_.commit(change);
   if (found.code != status::success)
     return {std::nullopt, entry_outcome{found.code, {}, {}, std::move(found.reason)}};

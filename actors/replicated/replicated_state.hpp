@@ -116,10 +116,10 @@ private:
   template <class Codec>
   void content(Codec& codec);
 
-  effect commit_kind(entry next);
+  effect commit_kind(entry&& next);
   effect commit_decision(const entry& next);
-  effect commit_control(entry next);
-  effect commit_ownership(entry next, const ownership_change& change);
+  effect commit_control(entry&& next);
+  effect commit_ownership(entry&& next, const ownership_change& change);
   void take_over(const bytes& library);
 
   log_index index_;

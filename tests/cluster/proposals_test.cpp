@@ -412,3 +412,31 @@ CAF_TEST(a restart begins behind the last checkpoint) {
   auto lines = cluster.journal_of(1).of(p);
   CAF_CHECK_EQUAL(lines.front().payload, "c"); // the entries before the checkpoint do not need the log
 }
+
+CAF_TEST(a node that receives two checkpoints at once applies each entry and restarts behind the second) {
+  started cluster;
+  auto late = cluster.leader_of(p) % 3 + 1;
+  cluster.crash(late);
+  propose_result made;
+  for (const auto* payload : {"a", "b"}) {
+    cluster.propose_surely(p, payload);
+    made = cluster.at_leader(checkpoint{p});
+    CAF_REQUIRE(made.code == status::success);
+  }
+  cluster.propose_surely(p, "c");
+  auto restart = [&] {
+    CAF_REQUIRE(cluster.start(late).ok());
+    auto is_kept = [&] {
+      auto partitions = cluster.await(cluster.ask<node_status>(cluster.node(late), get_status{{p}})).partitions;
+      return !partitions.empty() && partitions[0].kept == made.index && partitions[0].applied > made.index;
+    };
+    CAF_REQUIRE(cluster.scheduler.run_until(is_kept, 5s));
+    strings payloads;
+    for (const auto& line : cluster.journal_of(late).of(p))
+      payloads.push_back(line.payload);
+    return payloads;
+  };
+  CAF_CHECK_EQUAL(restart(), (strings{"a", "b", "c"}));
+  cluster.crash(late);
+  CAF_CHECK_EQUAL(restart(), (strings{"c"}));
+}

@@ -270,6 +270,17 @@ CAF_TEST(an entry of unknown kind or with a type longer than 255 bytes is malfor
   CAF_CHECK(x.decode(bytes{encoded([&](auto& out) { record::encode(out, home, e); })}) == record::verdict::malformed);
 }
 
+CAF_TEST(an entry keeps a type of each allowed length) {
+  auto e = example_entry();
+  e.origin = {client_id{UINT64_MAX}, UINT64_MAX};
+  for (e.type.clear(); e.type.size() <= 255; e.type += static_cast<char>('a' + e.type.size() % 26)) {
+    auto stored = bytes{encoded([&](auto& out) { record::encode(out, home, e); })};
+    entry found;
+    CAF_REQUIRE(record::decode(stored, home, third, found) == record::verdict::good);
+    CAF_CHECK(found == e);
+  }
+}
+
 CAF_TEST(an entry keeps its origin and an empty origin is malformed) {
   auto e = example_entry();
   e.origin = {client_id{300}, 4};

@@ -1,7 +1,10 @@
 /// Keys of the records of a log on disk. See wal/format/record.hpp for the format.
 #pragma once
 
+#include <endian.h>
+
 #include <array>
+#include <cstring>
 #include <string>
 #include <string_view>
 
@@ -41,8 +44,9 @@ public:
 
 private:
   void put_big_endian(std::uint64_t number) noexcept {
-    for (int shift = 56; shift >= 0; shift -= 8)
-      bytes_[size_++] = static_cast<char>((number >> shift) & 0xff);
+    number = htobe64(number);
+    std::memcpy(bytes_.data() + size_, &number, sizeof number);
+    size_ += sizeof number;
   }
 
   std::array<char, 18> bytes_{};

@@ -13,18 +13,19 @@ failure refusal(const partition_write& part, const std::string& why, status code
 }
 
 result<done> check_entry(const partition_write& part, const entry& added, log_index expected, raft_term term_before) {
-  auto name = "entry " + to_string(added.index);
+  auto refused = [&](const std::string& why, status code = status::invalid_argument) {
+    return refusal(part, "entry " + to_string(added.index) + why, code);
+  };
   if (added.index != expected)
-    return refusal(part, name + " where " + to_string(expected) + " is next");
+    return refused(" where " + to_string(expected) + " is next");
   if (added.term < term_before)
-    return refusal(part, name + " of term " + to_string(added.term) + " after term " + to_string(term_before));
+    return refused(" of term " + to_string(added.term) + " after term " + to_string(term_before));
   if (!is_valid(added.kind))
-    return refusal(part, name + " is of the unknown kind " + std::to_string(static_cast<int>(added.kind)));
+    return refused(" is of the unknown kind " + std::to_string(static_cast<int>(added.kind)));
   if (added.type.size() > 255)
-    return refusal(part, name + " has a type of " + std::to_string(added.type.size()) + " bytes; at most 255 fit");
+    return refused(" has a type of " + std::to_string(added.type.size()) + " bytes; at most 255 fit");
   if (added.payload.size() > wal_record::payload_bytes_max)
-    return refusal(part,
-                   name + " has a payload of " + std::to_string(added.payload.size()) + " bytes; at most "
+    return refused(" has a payload of " + std::to_string(added.payload.size()) + " bytes; at most "
                      + std::to_string(wal_record::payload_bytes_max) + " fit",
                    status::payload_too_large);
   return done{};

@@ -1,6 +1,9 @@
 #include "wal/format/record.hpp"
 
+#include <endian.h>
 #include <xxhash.h>
+
+#include <cstring>
 
 #include "kommander/detail/encoding.hpp"
 
@@ -32,9 +35,9 @@ verdict verify_checksum(std::string_view record) {
   if (record.size() < record_bytes_min)
     return verdict::too_short;
   auto body = record.substr(0, record.size() - checksum_bytes);
-  std::string expected; // short enough to need no allocation
-  byte_writer{expected}.put_fixed64(checksum_of(body));
-  return record.ends_with(expected) ? verdict::good : verdict::bad_checksum;
+  std::uint64_t stored = 0;
+  std::memcpy(&stored, record.data() + body.size(), checksum_bytes);
+  return le64toh(stored) == checksum_of(body) ? verdict::good : verdict::bad_checksum;
 }
 
 /// Verifies what all records have in common, then lets `get_content` read the rest of the body. Its result is false if

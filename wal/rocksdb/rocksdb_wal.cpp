@@ -245,12 +245,12 @@ result<std::optional<std::pair<std::string, bytes>>> rocksdb_log::last(const wal
   return found{{it->key().ToString(), bytes::copy(it->value().ToStringView())}};
 }
 
-result<done> rocksdb_log::scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead) {
+result<done> rocksdb_log::scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) {
   rocksdb::Slice to{keys.to};
   rocksdb::ReadOptions options;
   options.iterate_upper_bound = &to;
   options.fill_cache = false;
-  options.readahead_size = readahead;
+  options.readahead_size = bytes_wanted == all_records ? std::size_t{2} << 20 : 0; // 0: RocksDB decides
   std::unique_ptr<rocksdb::Iterator> it{database_->NewIterator(options)};
   for (it->Seek(keys.from); it->Valid(); it->Next())
     if (!take(it->key().ToStringView(), bytes::copy(it->value().ToStringView())))

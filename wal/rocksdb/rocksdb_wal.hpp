@@ -59,7 +59,7 @@ private:
 
   result<std::optional<bytes>> get(std::string_view key) override;
   result<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead) override;
+  result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) override;
 
   [[nodiscard]] failure failed(const std::string& action, const rocksdb::Status& why) const;
 

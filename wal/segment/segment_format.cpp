@@ -3,6 +3,7 @@
 #include <endian.h>
 #include <xxhash.h>
 
+#include <algorithm>
 #include <cstring>
 
 #include "kommander/detail/encoding.hpp"
@@ -30,7 +31,8 @@ bool has_record(action what) noexcept {
 }
 
 bool is_known(std::uint8_t tag) noexcept {
-  return tag != 0 && std::string_view{"egbsckmtlhd"}.find(static_cast<char>(tag)) != std::string_view::npos;
+  constexpr std::string_view known{"egbsckmtlhd"};
+  return std::ranges::find(known, static_cast<char>(tag)) != known.end();
 }
 
 } // namespace
@@ -157,8 +159,9 @@ bool directory_reader::next(change& into) {
 // -- records --------------------------------------------------------------------------------------------------------
 
 void toggle_place(char* record, std::size_t size, std::uint64_t place) {
-  for (auto* next = record + size - number_bytes; next != record + size; ++next, place >>= 8)
-    *next = static_cast<char>(*next ^ static_cast<char>(place & 0xff));
+  auto at = size - number_bytes;
+  auto checksum = htole64(number_at({record, size}, at) ^ place);
+  std::memcpy(record + at, &checksum, number_bytes);
 }
 
 void toggle_places(std::string_view directory, std::string& records, std::uint64_t place) {

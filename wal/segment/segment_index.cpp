@@ -95,9 +95,9 @@ void segment_index::put_entry(partition_records& in, log_index index, record_pla
     in.first = index;
   }
   auto position = distance(in.first, index);
-  if (position >= in.entries.size())
-    in.entries.resize(position + 1);
-  put(in.entries[position], place);
+  if (position > in.entries.size())
+    in.entries.resize(position);
+  put(position == in.entries.size() ? in.entries.emplace_back() : in.entries[position], place);
 }
 
 void segment_index::remove_up_to(partition_records& in, log_index last) {
@@ -197,10 +197,11 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
   const auto& in = found->second;
   std::uint64_t sum = 0;
   auto position = distance(in.first, keys.first);
-  for (; position < in.entries.size() && in.first + position < keys.end && sum < bytes_max; ++position)
-    if (const auto& place = in.entries[position]) {
-      records.push_back({in.first + position, place});
-      sum += place.size;
+  auto next = in.entries.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(position, in.entries.size()));
+  for (; next != in.entries.end() && in.first + position < keys.end && sum < bytes_max; ++next, ++position)
+    if (*next) {
+      records.push_back({in.first + position, *next});
+      sum += next->size;
     }
   return records;
 }

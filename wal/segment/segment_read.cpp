@@ -9,8 +9,8 @@ namespace kommander {
 
 namespace {
 
-/// Records whose positions are looked up together, which also see the same state of the log. More than any read of the
-/// library takes at a time (`append_bytes_max`).
+/// Limits for the records of one look-up. These records belong to the same state of the log.
+constexpr std::uint64_t listed_bytes_min = std::uint64_t{64} << 10;
 constexpr std::uint64_t listed_bytes_max = std::uint64_t{8} << 20;
 
 /// Records in one read of the file, if they lie close together.
@@ -94,14 +94,16 @@ result<bool> segment_store::take_records(const segment& in, partition_id partiti
   return true;
 }
 
-result<done> segment_store::scan(const wal_keys::range& keys, const take_record& take, std::size_t /*readahead*/) {
+result<done> segment_store::scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) {
   auto range = typed(keys);
-  while (true) {
+  // A record is smaller than twice the weight of its entry, so one look-up serves a read.
+  auto listed_bytes = 2 * std::clamp<std::uint64_t>(bytes_wanted, listed_bytes_min / 2, listed_bytes_max / 2);
+  for (;; listed_bytes = listed_bytes_max) {
     std::vector<found_record> records;
     std::map<std::uint32_t, segment_ptr> segments; // prevents that the files are used again
     {
       std::lock_guard guard{mutex_};
-      records = index_.list(range, listed_bytes_max);
+      records = index_.list(range, listed_bytes);
       for (std::uint32_t last_seen = 0; const auto& next : records)
         if (next.place.generation != std::exchange(last_seen, next.place.generation))
           segments.emplace(last_seen, segment_of(next.place));

@@ -69,7 +69,7 @@ public:
 
   result<std::optional<bytes>> get(std::string_view key) override;
   result<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead) override;
+  result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) override;
 
 private:
   // -- writing ------------------------------------------------------------------------------------------------------

@@ -46,7 +46,8 @@ public:
 
   result<std::optional<bytes>> get(std::string_view key) override;
   result<std::optional<std::pair<std::string, bytes>>> last(const wal_keys::range& keys) override;
-  result<done> scan(const wal_keys::range& keys, const take_record& take, std::size_t readahead = 0) override;
+  result<done> scan(const wal_keys::range& keys, const take_record& take,
+                    std::size_t bytes_wanted = all_records) override;
 
 private:
   struct close_connection {

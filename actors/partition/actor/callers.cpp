@@ -14,9 +14,10 @@ void deliver_to(caller& to, propose_result result) {
 }
 
 std::string explain(status code, partition_id partition) {
+  if (code == status::success)
+    return {};
   auto where = "partition " + to_string(partition);
   switch (code) {
-    case status::success: return {};
     case status::node_is_not_leader: return "this node does not lead " + where + ", or does not accept proposals yet";
     case status::transfer_in_progress:
       return "this node hands the leadership of " + where + " over; repeat the request soon";

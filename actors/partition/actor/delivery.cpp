@@ -75,17 +75,21 @@ void partition_impl::push_committed() {
   keep_back(all);
   auto last = all.back().index;
   auto is_checkpoint = [](const entry& x) { return x.kind == entry_kind::checkpoint; };
-  for (auto i = all.begin(); i != all.end();) {
+  for (auto i = all.begin(); !all.empty();) {
     auto end = std::find_if(i, all.end(), is_checkpoint);
     auto has_checkpoint = end != all.end();
     end = has_checkpoint ? std::next(end) : end;
     auto at = std::prev(end)->index;
-    delivery_.push({std::make_move_iterator(i), std::make_move_iterator(end)});
+    if (at == last) {
+      all.erase(all.begin(), i);
+      delivery_.push(std::exchange(all, {}));
+    } else {
+      delivery_.push({std::make_move_iterator(std::exchange(i, end)), std::make_move_iterator(end)});
+    }
     if (has_checkpoint)
       compaction_.checkpoint_at(at);
     if (has_checkpoint || (at == last && compaction_.wants_capture() && !core_.log().splits_proposal(at)))
       compaction_.capture({at, delivery_.state().encode()});
-    i = end;
   }
   publish_map();
 }
