@@ -24,8 +24,11 @@ constexpr milliseconds member_tick_interval{50};
 /// Pause between two proposals of the same change.
 constexpr duration member_retry_delay = milliseconds{100};
 
-/// Time after which another node is asked, because this one may not be connected.
+/// Time without an answer after which another node is asked.
 constexpr duration patience = std::chrono::seconds{2};
+
+/// The same if the link to the asked node has no connection.
+constexpr duration unconnected_patience = milliseconds{200};
 
 /// Maximum number of callers. Further requests are refused.
 constexpr std::size_t member_waiting_max = 256;
@@ -231,11 +234,14 @@ private:
 
   void drive() {
     core_.tick(now());
-    if (asked_at_ && now() - *asked_at_ >= patience) {
+    if (asked_at_ && now() - *asked_at_ >= (is_unconnected_ ? unconnected_patience : patience)) {
       ++asked_;
       asked_at_.reset();
       auto asked = parts_.links->short_name(last_contact_ ? last_contact_ : parts_.options.self.id);
-      core_.answered({status::proposal_timeout, {}, {}, asked + " does not answer"});
+      if (is_unconnected_)
+        core_.not_delivered(asked + " does not answer");
+      else
+        core_.answered({status::proposal_timeout, {}, {}, asked + " does not answer"});
     }
     begin_permitted_leaves();
     ask();
@@ -303,10 +309,22 @@ private:
       drive();
     };
     auto failed = [answered](const caf::error&) { answered({status::stopping, {}, {}, "this node is stopping"}); };
+    check_connection(contact);
     if (contact)
       request(parts_.caller, caf::infinite, contact_request{contact, {encode(*change)}}).then(answered, failed);
     else
       request(parts_.caller, caf::infinite, control_proposal{system_partition, encode(*change)}).then(answered, failed);
+  }
+
+  /// A link without a connection drops the request. This is usual for the first one after a start.
+  void check_connection(node_id contact) {
+    is_unconnected_ = false;
+    auto told = [this, number = asked_](const link_status& link) {
+      if (number == asked_)
+        is_unconnected_ = !link.connected;
+    };
+    if (auto link = contact ? parts_.links->find(contact) : peer_link{})
+      request(link, caf::infinite, get_link_status{}).then(told, [](const caf::error&) {});
   }
 
   /// The last voter of a cluster cannot leave, because all acknowledged writes would be lost. A later request would
@@ -524,6 +542,7 @@ private:
   std::string told_refusal_;           ///< Last logged refusal.
   std::uint64_t asked_ = 0;            ///< Number of the last request about this node.
   std::optional<time_point> asked_at_; ///< Time of that request. Unset: it was answered.
+  bool is_unconnected_ = false;        ///< True if the link for that request had no connection.
   bool ticking_ = false;
   bool storing_ = false; ///< True if `left_cluster_key` is being stored, or was stored.
   bool stored_ = false;  ///< True if the disk has answered. Callers that leave are answered only then.

@@ -52,6 +52,12 @@ void own_membership::answered(const control_result& result) {
   }
 }
 
+void own_membership::not_delivered(std::string reason) {
+  asks_ = false;
+  if (last_error_.empty())
+    last_error_ = std::move(reason);
+}
+
 std::optional<member_change> own_membership::take_request() {
   if (asks_ || now_ < not_before_ || !(wants() || is_unheard()))
     return std::nullopt;

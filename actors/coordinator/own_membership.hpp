@@ -41,6 +41,10 @@ public:
 
   void answered(const control_result& result);
 
+  /// Replaces `answered` if the request has not reached a member. The next one is due at once, and a refusal remains the
+  /// last error.
+  void not_delivered(std::string reason);
+
   /// Takes the time, which never falls.
   void tick(time_point now) {
     now_ = std::max(now_, now);

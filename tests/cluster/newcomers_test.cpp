@@ -55,6 +55,16 @@ CAF_TEST(a new node votes although a voter fails while the node joins) {
   check_without_node_2(x);
 }
 
+CAF_TEST(a new node does not wait for members without a connection) {
+  keyed_cluster x{{.seed = 5, .nodes = 5, .partitions = 1}};
+  auto number = x.add_node();
+  for (std::uint64_t member : {1, 2}) // the new node asks these first
+    x.nodes->network->isolate(node_id{member});
+  x.run([] { return false; }, 20s); // the other members have a leader
+  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_CHECK(x.run([&] { return x.roster().find(node_id{number}) != nullptr; }, 2s)); // in virtual time
+}
+
 CAF_TEST(a new node still votes after a restart) {
   keyed_cluster x{{.seed = 6, .partitions = 3}};
   x.begin_writer("a");

@@ -112,6 +112,19 @@ CAF_TEST(a join without effect is requested again) {
   CAF_CHECK_EQUAL(x.asked(), "join");
 }
 
+CAF_TEST(a request that has reached no member causes no pause and hides no refusal) {
+  member x{true};
+  CAF_CHECK_EQUAL(x.asked(), "join");
+  x.core.not_delivered("n1 does not answer");
+  CAF_CHECK_EQUAL(x.core.last_error(), "n1 does not answer");
+  CAF_CHECK_EQUAL(x.asked(), "join");
+  x.answer(status::active_proposal, "the name is in use");
+  CAF_CHECK(x.pause() > milliseconds{0});
+  x.core.not_delivered("n3 does not answer");
+  CAF_CHECK_EQUAL(x.core.last_error(), "the name is in use");
+  CAF_CHECK_EQUAL(x.asked(), "join");
+}
+
 CAF_TEST(a removed node joins again and a moved one reports its address) {
   member x{false};
   x.show(member_role::voter);
