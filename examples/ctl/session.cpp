@@ -1,11 +1,34 @@
 #include "session.hpp"
 
+#include "output.hpp"
+
 #include <algorithm>
 #include <charconv>
 
 namespace ctl {
 
 using namespace kommander;
+
+namespace {
+
+/// Returns the error for a node without a cluster.
+std::string without_cluster(const membership& seen, const node_status& node) {
+  std::vector<std::string> missing;
+  for (const auto& peer : seen.peers)
+    if (const auto& member = peer.node; std::ranges::count(node.disconnected, member.id) > 0)
+      missing.push_back((member.name.empty() ? "node " + to_string(member.id) : member.name) + " at "
+                        + to_string(member.address));
+  auto text = "the node with the Raft port " + to_string(node.self.address) + " belongs to no cluster yet. ";
+  if (!missing.empty())
+    text += "It has no connection to " + listed(missing) + ". ";
+  for (const auto& refusal : node.refusals)
+    text += refusal + ". ";
+  return text
+         + "A new cluster begins when all its first members run and agree; the log of the node has details. If the "
+           "node joins a cluster or has an empty disk, ask another node";
+}
+
+} // namespace
 
 exit_status exit_status_of(status code) noexcept {
   switch (code) {
@@ -105,11 +128,7 @@ membership session::members() {
     seen = read(get_membership{});
   }
   if (!seen.roster.version)
-    throw ending{exit_status::refused,
-                 "the node with the Raft port " + to_string(seen.self.address)
-                   + " belongs to no cluster yet. A new cluster begins when all its first members "
-                     "run: start the missing ones, which the log of the node names. If the node joins a cluster or has "
-                     "an empty disk, ask another node"};
+    throw ending{exit_status::refused, without_cluster(seen, read(get_status{}))};
   learn(seen);
   return seen;
 }

@@ -230,6 +230,17 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
   });
 }
 
+CAF_TEST(status names the first member that a new cluster waits for) {
+  cluster servers{patient_options(1)};
+  servers.start(0);
+  servers.start(1);
+  auto missing = "no connection to n3 at " + to_string(servers.raft_address(2)) + ".";
+  CAF_CHECK(eventually([&] {
+    auto status = run_ctl(servers, {0}, {"status", "--json"});
+    return status.end == refused && has(status.output, missing);
+  }));
+}
+
 CAF_TEST(events and entries are printed line by line) {
   with_known_cluster(with_http_ports({next_port(), next_port(), next_port()}), [](cluster& servers, client&) {
     CAF_CHECK(has(output_of(servers, {"events", "n2", "--count", "3"}), "leader_changed"));

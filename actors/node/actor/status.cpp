@@ -86,12 +86,16 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
       if (!link.connected && !link.refusal.empty() && parts_.links->is_member(parts_.links->with_disk(link.peer)))
         refusals.push_back(parts_.links->short_name(link.peer) + " runs, but has no connection to "
                            + parts_.links->short_name(parts_.self.id) + ": " + link.refusal);
-    for (const auto& member : roster_.members) {
+    auto check = [&](const auto& member) {
       auto name = without_disk(member.id);
       auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
       if (!is_same_node(name, parts_.self.id) && std::ranges::none_of(links, is_link))
         disconnected.push_back(name);
-    }
+    };
+    if (founding_)
+      std::ranges::for_each(parts_.contacts, check);
+    else
+      std::ranges::for_each(roster_.members, check);
     collect_status(wanted, [=](node_status&& found) {
       found.disconnected = disconnected;
       found.refusals = refusals;
