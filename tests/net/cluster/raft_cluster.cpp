@@ -162,13 +162,8 @@ net::socket_counters& raft_cluster::counters(std::uint64_t id) {
 }
 
 std::uint64_t raft_cluster::term(std::uint64_t id) {
-  std::uint64_t term = 0;
-  eventually([&] { // the node may not have heard of the leader yet
-    auto found = call_unchecked(of(id).handle, get_leader{partition_id{1}});
-    term = found ? found->term.value() : 0;
-    return term != 0;
-  });
-  return term;
+  auto found = call_unchecked(of(id).handle, wait_for_leader{partition_id{1}, {}, patience});
+  return found ? found->term.value() : 0;
 }
 
 } // namespace kommander::test
