@@ -128,8 +128,10 @@ build "$preset" $(printf '%s\n' $suites | awk 'NR == FNR { wanted[$1]; next } $1
 
 if [ "$kind" = sanitize ]; then
   export ASAN_OPTIONS="detect_stack_use_after_return=1:check_initialization_order=1:max_allocation_size_mb=4096"
-  # Recording where each block was allocated is slow. A suite that is named gets the full stacks.
-  case $named in "" | *" all") ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=3" ;; esac
+  ASAN_OPTIONS="$ASAN_OPTIONS:allocator_release_to_os_interval_ms=-1" # returned pages would be faulted in again
+  # Recording where each block was allocated is slow. A suite that is named gets the full stacks. With fewer than
+  # 2 frames, the sanitizer reports no leaks.
+  case $named in "" | *" all") ASAN_OPTIONS="$ASAN_OPTIONS:malloc_context_size=2" ;; esac
   [ -n "$named" ] || export KOMMANDER_FEW_SEEDS=1 # the release build runs all seeds
   export UBSAN_OPTIONS="print_stacktrace=1"
 fi

@@ -12,7 +12,7 @@ void normalise(std::vector<node_id>& nodes) {
 }
 
 bool contains(const std::vector<node_id>& nodes, node_id node) noexcept {
-  return std::binary_search(nodes.begin(), nodes.end(), node);
+  return std::ranges::find(nodes, node) != nodes.end(); // for a few nodes, faster than a binary search
 }
 
 std::size_t majority_of(const std::vector<node_id>& voters) noexcept {

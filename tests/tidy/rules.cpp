@@ -343,7 +343,7 @@ complaints check_tests(const source_tree& tree) {
   static const std::regex has_check{R"(CHECK|REQUIRE|CAF_FAIL|CAF_ERROR|\bexpect\(|\binject\(|\ballow\()"};
   complaints out;
   for (const auto& [path, text] : tree)
-    if (path.starts_with("tests/") && is_cpp(path) && std::regex_search(text, has_test)
+    if (path.starts_with("tests/") && is_cpp(path) && std::regex_search(lines_with(text, {"CAF_TEST"}), has_test)
         && !std::regex_search(text, has_check))
       out.push_back(path + " has tests that check nothing");
   return out;

@@ -234,9 +234,7 @@ CAF_TEST(a flipped bit in any byte of any record is reported) {
   for (const auto& key : keys) {
     std::string value;
     auto store = [&](const std::string& changed) {
-      rocksdb::DB* opened = nullptr;
-      CAF_REQUIRE(rocksdb::DB::Open({}, path, &opened).ok());
-      std::unique_ptr<rocksdb::DB> database{opened};
+      auto database = open_plainly(path);
       if (value.empty())
         CAF_REQUIRE(database->Get({}, key, &value).ok());
       if (!changed.empty())

@@ -32,11 +32,7 @@ public:
   /// Runs `change` with the RocksDB database.
   template <class F>
   void tamper(F change) {
-    rocksdb::DB* opened = nullptr;
-    auto status_of_open = rocksdb::DB::Open({}, path(), &opened);
-    if (!status_of_open.ok())
-      CAF_FAIL(status_of_open.ToString());
-    std::unique_ptr<rocksdb::DB> database{opened};
+    auto database = open_plainly(path());
     change(*database);
     CAF_REQUIRE(database->SyncWAL().ok());
   }

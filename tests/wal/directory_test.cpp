@@ -33,16 +33,6 @@ std::string refusal_to_open(const std::string& path) {
   return opened.error().message;
 }
 
-std::unique_ptr<rocksdb::DB> open_plainly(const std::string& path) {
-  rocksdb::Options options;
-  options.create_if_missing = true;
-  rocksdb::DB* database = nullptr;
-  auto opened = rocksdb::DB::Open(options, path, &database);
-  if (!opened.ok())
-    CAF_FAIL(opened.ToString());
-  return std::unique_ptr<rocksdb::DB>{database};
-}
-
 /// Holds the lock of the database in `path` in another process.
 class other_process {
 public:

@@ -32,14 +32,11 @@ struct shared_memory {
 /// Opens the database of the application.
 std::unique_ptr<rocksdb::DB> open_database(const std::string& path, const shared_memory& memory) {
   rocksdb::Options options;
-  options.create_if_missing = true;
   options.write_buffer_manager = memory.writes;
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = memory.cache;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  rocksdb::DB* opened = nullptr;
-  CAF_REQUIRE(rocksdb::DB::Open(options, path, &opened).ok());
-  return std::unique_ptr<rocksdb::DB>{opened};
+  return open_plainly(path, options);
 }
 
 } // namespace

@@ -136,6 +136,17 @@ inline std::unique_ptr<wal> open(const wal_factory& factory) {
   return value_of(factory());
 }
 
+/// Opens or creates a database as another program would.
+inline std::unique_ptr<rocksdb::DB> open_plainly(const std::string& path, rocksdb::Options options = {}) {
+  options.create_if_missing = true;
+  options.allow_fallocate = false; // a folder in memory would clear 70 MiB for each file
+  options.max_file_opening_threads = 1;
+  rocksdb::DB* database = nullptr;
+  if (auto opened = rocksdb::DB::Open(options, path, &database); !opened.ok())
+    CAF_FAIL(opened.ToString());
+  return std::unique_ptr<rocksdb::DB>{database};
+}
+
 template <class... Writes>
 result<done> try_write(wal& log, Writes... writes) {
   std::vector<partition_write> all;
