@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 #include <caf/io/basp/version.hpp>
+#include <caf/io/basp_broker.hpp>
 #include <caf/policy/tcp.hpp>
 
 #include "kommander/detail/turn.hpp"
@@ -223,8 +224,6 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
   }
   if (is_handshake && limits_->peers == peer_role::node)
     state_->connections.add_node(this);
-  is_unrouted_ =
-    is_handshake && origin_.accepted && basp::dialect.replacing_flag == 0 && state_->connections.has_several(peer());
   for (auto i = 0; i < 4; ++i) // the filter may have shortened the payload
     cafx::chars(header_)[4 + static_cast<std::size_t>(i)] = static_cast<char>((payload.size() >> (8 * (3 - i))) & 0xff);
   staging_ = header_;
@@ -234,6 +233,9 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
   staging_.swap(payload);
   auto going_on = hand_to_broker(context);
   staging_.swap(payload);
+  // The broker forgets a closed connection later than this class, so only the broker knows what it has accepted.
+  if (going_on && is_handshake && origin_.accepted)
+    is_unrouted_ = !static_cast<caf::io::basp_broker*>(parent())->instance.tbl().lookup_direct(hdl());
   if (payload.capacity() > kept_buffer_bytes)
     cafx::byte_buffer{}.swap(payload);
   return going_on;

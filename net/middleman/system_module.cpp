@@ -76,10 +76,6 @@ bool connection_table::may_introduce(const caf::node_id& peer, const scribe* ask
   });
 }
 
-bool connection_table::has_several(const caf::node_id& peer) const {
-  return std::ranges::count_if(entries_, [&](const scribe* connection) { return connection->peer() == peer; }) > 1;
-}
-
 void connection_table::cut(const caf::node_id& peer, bool all) {
   std::vector<scribe*> found;
   std::copy_if(entries_.begin(), entries_.end(), std::back_inserter(found),

@@ -25,9 +25,6 @@ public:
   /// uses the peer's name.
   [[nodiscard]] bool may_introduce(const caf::node_id& peer, const scribe* asking) const;
 
-  /// True if `peer` has more than one connection.
-  [[nodiscard]] bool has_several(const caf::node_id& peer) const;
-
   /// Closes the connections to `peer`, except for the youngest one unless `all` is set.
   void cut(const caf::node_id& peer, bool all);
 

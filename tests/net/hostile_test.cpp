@@ -209,6 +209,31 @@ CAF_TEST(the identity of a node that is here cannot be taken over) {
   check_all_is_well();
 }
 
+// This happens if two nodes dial each other at the same time. CAF would pass messages on without their sender.
+CAF_TEST(a connection that begins while the broker still knows the previous one is cut and not ignored) {
+  auto id = net::make_unique_node_id("");
+  auto dropped = counters().dropped_packets.load();
+  auto previous = std::make_unique<basp_client>(attacker, target(), id);
+  previous->socket().send(writer.message(previous->published() + 1, writer.content(caf::make_message(frame{}))));
+  CAF_REQUIRE(eventually([&] { return counters().dropped_packets == dropped + 1; })); // after its handshake
+  basp_client next{attacker, target(), id};
+  CAF_REQUIRE(eventually([&] { return counters().dropped_packets == dropped + 2; }));
+  std::promise<void> held;
+  std::promise<void> sent_all;
+  two.system().middleman().backend().post([&held, resume = sent_all.get_future().share()] {
+    held.set_value();
+    resume.wait(); // the event loop then sees both connections in one turn
+  });
+  held.get_future().wait();
+  previous.reset();
+  next.socket().send(
+    writer.packet(basp_type::client_handshake, writer.bytes_of(id), 0, 0, 0, net::basp::dialect.replacing_flag)
+    + writer.header(basp_type::heartbeat, 0));
+  sent_all.set_value();
+  CAF_CHECK(next.socket().await_close());
+  CAF_CHECK_EQUAL(counters().idle_timeouts.load(), 0u);
+}
+
 CAF_TEST(a hello from another process does not take a link over) {
   auto client = connect();
   frame hello;
