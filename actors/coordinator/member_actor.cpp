@@ -224,7 +224,8 @@ private:
     core_.roster(update.map->roster);
     auto after = core_.self() != nullptr ? std::optional{core_.self()->role} : std::nullopt;
     if (after && after != before)
-      log_->info("this node is a {} of the cluster, of {} members", to_string(*after), core_.known().members.size());
+      log_->info("this node is a {} of the cluster, of {} members",
+                 after == member_role::leaving ? "leaving member" : to_string(*after), core_.known().members.size());
     else if (before && !after)
       log_->warn("this node is no longer a member of the cluster");
     if (!core_.is_leaving())

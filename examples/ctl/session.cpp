@@ -18,11 +18,12 @@ std::string without_cluster(const membership& seen, const node_status& node) {
     if (const auto& member = peer.node; std::ranges::count(node.disconnected, member.id) > 0)
       missing.push_back((member.name.empty() ? "node " + to_string(member.id) : member.name) + " at "
                         + to_string(member.address));
+  std::ranges::sort(missing, comes_before);
   auto text = "the node with the Raft port " + to_string(node.self.address) + " belongs to no cluster yet. ";
   if (!missing.empty())
     text += "It has no connection to " + listed(missing) + ". ";
-  for (const auto& refusal : node.refusals)
-    text += refusal + ". ";
+  if (!node.refusals.empty())
+    text += node.refusals.front() + ". ";
   return text
          + "A new cluster begins when all its first members run and agree; the log of the node has details. If the "
            "node joins a cluster or has an empty disk, ask another node";

@@ -92,10 +92,10 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
       if (!is_same_node(name, parts_.self.id) && std::ranges::none_of(links, is_link))
         disconnected.push_back(name);
     };
-    if (founding_)
-      std::ranges::for_each(parts_.contacts, check);
-    else
+    if (roster_.version)
       std::ranges::for_each(roster_.members, check);
+    else
+      std::ranges::for_each(parts_.contacts, check);
     collect_status(wanted, [=](node_status&& found) {
       found.disconnected = disconnected;
       found.refusals = refusals;
