@@ -103,10 +103,8 @@ result<raft_actor> connect_to(caf::scoped_actor& self, const net::network_access
         is_interrupted = why == caf::sec::connection_timeout; // each heartbeat of CAF 1.x ends the attempts in progress
         if (why == caf::sec::request_timeout)
           answer = cannot_connect(target.where, "no answer within " + std::to_string(timeout.count()) + " ms");
-        else if (auto objection = (*connection)->objection(); !objection.empty())
-          answer = cannot_connect(target.where, objection);
         else
-          answer = cannot_connect(target.where, net::reason_of(system, why));
+          answer = cannot_connect(target.where, (*connection)->explain(why));
       });
   if (!answer.ok())
     (*connection)->cut();

@@ -66,7 +66,7 @@ void gateway::receive(caf::mailbox_element_ptr message, cafx::execution_context*
   if (!link && reason.empty()) {
     if (is_hello)
       introduce(received);
-    reason = name(received.sender) + " is not a member";
+    reason = name(received.sender) + std::string{not_a_member};
   }
   if (!reason.empty()) {
     count_refusal(reason);
@@ -137,8 +137,9 @@ void gateway::count_refusal(const std::string& why) {
   std::unique_lock guard{mutex_};
   auto suppressed = limiter_.admit();
   guard.unlock();
+  auto level = why.ends_with(not_a_member) ? spdlog::level::info : spdlog::level::warn;
   if (suppressed >= 0)
-    network_log()->warn("refused a frame: {} ({} more since the last such line)", why, suppressed);
+    network_log()->log(level, "refused a frame: {} ({} more since the last such line)", why, suppressed);
 }
 
 /// Reports an unknown node that wants to join. Its hello is refused; at the next attempt there may be a link for it.

@@ -7,6 +7,7 @@
 #include <mutex>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/transport.hpp"
@@ -16,6 +17,9 @@
 #include "net/security/channel.hpp"
 
 namespace kommander::net {
+
+/// End of the refusal for a node without a link. Each joining node gets it once, so it is no reason for a warning.
+inline constexpr std::string_view not_a_member = " is not a member";
 
 /// Interface that CAF reports to nodes that connect to a Raft port. Another interface means a wrong port.
 std::set<std::string> gateway_interface();

@@ -101,7 +101,7 @@ private:
             return end({}, "no node of a Kommander cluster listens at this port");
           greet(remote);
         },
-        [this](const caf::error& why) { end({}, "cannot connect: " + reason_of(system(), why)); });
+        [this, asked = connection_](const caf::error& why) { end({}, "cannot connect: " + asked->explain(why)); });
   }
 
   void greet(const caf::strong_actor_ptr& remote) {

@@ -17,10 +17,12 @@ namespace {
 
 using std::chrono::milliseconds;
 
+std::string name_of(const link_settings& settings, node_id id) {
+  return settings.context.name_of ? settings.context.name_of(id) : "node " + to_string(id);
+}
+
 std::string describe(const link_settings& settings) {
-  const auto& [id, where, name] = settings.peer;
-  return (settings.context.name_of ? settings.context.name_of(id) : "node " + to_string(id)) + " at "
-         + to_string(where);
+  return name_of(settings, settings.peer.id) + " at " + to_string(settings.peer.address);
 }
 
 /// Maximum messages that the link collects while its mailbox contains more of them.
@@ -70,6 +72,7 @@ private:
   void come_up();
   void go_down(const std::string& why, bool is_logged = false);
   void report_refusal(const std::string& why);
+  void on_refusal(const std::string& why);
   void schedule_redial();
   void retarget(const link_retarget& change);
   [[nodiscard]] node_card own_card() const;
@@ -214,8 +217,8 @@ void peer_link_impl::connect_to(const resolution& peer) {
       [this, asked = connection_](const caf::error& why) {
         if (asked != connection_ || phase_ != phase::dialing)
           return;
-        go_down("cannot connect: " + reason_of(system(), why));
-        counters_.refusal = asked->objection();
+        go_down("cannot connect: " + asked->explain(why));
+        counters_.refusal = asked->objection(why);
       });
 }
 
@@ -413,13 +416,8 @@ void peer_link_impl::on_frame(const frame& received) {
   switch (received.kind) {
     case frame_kind::hello: return on_hello(received);
     case frame_kind::refusal:
-      if (phase_ == phase::greeting && received.epoch == session_.epoch()) {
-        if (settings_.context.refused)
-          settings_.context.refused(std::string{received.body.view()});
-        report_refusal("refuses this node"
-                       + (received.body.empty() ? "" : " and says about it: " + std::string{received.body.view()}));
-        go_down("refused", true);
-      }
+      if (phase_ == phase::greeting && received.epoch == session_.epoch())
+        on_refusal(std::string{received.body.view()});
       return;
     case frame_kind::welcome:
       if (phase_ == phase::greeting && received.epoch == session_.epoch() && received.sequence == 1) {
@@ -440,6 +438,17 @@ void peer_link_impl::on_frame(const frame& received) {
         return take(received);
       ++counters_.frames_refused;
   }
+}
+
+void peer_link_impl::on_refusal(const std::string& why) {
+  if (settings_.context.refused)
+    settings_.context.refused(why);
+  auto text = name_of(settings_, settings_.context.self.id) + " is refused there";
+  text += why.empty() ? "" : ", because " + why;
+  if (why.ends_with(not_a_member))
+    return go_down(text);
+  report_refusal(text);
+  go_down("refused", true);
 }
 
 /// The peer has renewed the record of its start.

@@ -92,11 +92,6 @@ void open_port::close() {
   keeper_ = nullptr;
 }
 
-std::string reason_of(caf::actor_system& system, const caf::error& why) {
-  return why == caf::sec::disconnect_during_handshake ? "the connection was refused or closed"
-                                                      : cafx::describe(system, why);
-}
-
 result<scribe_handle> dial(const network_access& access, const dial_target& target, socket_limits_ptr limits) {
   auto socket = start_connect(target.where, *limits);
   if (!socket.ok())

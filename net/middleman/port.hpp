@@ -52,9 +52,6 @@ private:
   caf::actor keeper_; ///< Calls `doorman::sweep` once per second.
 };
 
-/// Returns why the broker could not connect, as text.
-std::string reason_of(caf::actor_system& system, const caf::error& why);
-
 struct dial_target {
   endpoint where;   ///< With a numeric address.
   std::string host; ///< Name that a certificate must have: the address, or the host name that was resolved to it.

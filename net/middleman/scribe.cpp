@@ -72,8 +72,14 @@ void finish_removal(caf::io::network::event_handler& handler) {
 
 void socket_stream::handle_event(caf::io::network::operation op) {
   detail::turn woken{backend().system()}; // links and partitions handle all received frames on this thread
+  note_establishment();
   sparing_tcp policy;
   handle_event_impl(op, policy);
+}
+
+void socket_stream::note_establishment() {
+  if (!was_established_ && caf::io::network::remote_port_of_fd(fd()))
+    was_established_ = true;
 }
 
 void socket_stream::abandon() {
@@ -82,6 +88,7 @@ void socket_stream::abandon() {
 }
 
 bool socket_stream::send_now(const manager_ptr& manager) {
+  note_establishment();
   auto& waiting = wr_buf();
   if (!waiting.empty() && !state_.writing)
     waiting.erase(waiting.begin(), waiting.begin() + send_some(fd(), cafx::chars(waiting)));
@@ -270,6 +277,7 @@ bool scribe::take_wire(cafx::execution_context* context, std::span<const char> w
   std::unique_lock guard{sending_};
   auto was_open = channel_->is_open();
   auto received = channel_->receive(wire, plain_, wire_);
+  is_proving_ = !channel_->is_open();
   guard.unlock();
   pass_wire(); // also if this is the last output before the end
   if (!received)
@@ -364,9 +372,24 @@ bool scribe::distrust(const std::string& why) {
   return false;
 }
 
-std::string scribe::objection() {
+/// A peer does not tell why it refuses a secret. It only closes the connection.
+std::string scribe::objection(const caf::error& why) {
   std::lock_guard guard{sending_};
+  if (objection_.empty() && is_proving_ && !is_late_ && why == caf::sec::disconnect_during_handshake)
+    return "it has closed the connection during the authentication: check that both sides have the same secret";
   return objection_;
+}
+
+std::string scribe::explain(const caf::error& why) {
+  if (auto reason = objection(why); !reason.empty())
+    return reason;
+  if (why != caf::sec::disconnect_during_handshake)
+    return cafx::describe(loop_.system(), why);
+  if (is_late_)
+    return "it does not answer in time";
+  if (!stream_.was_established())
+    return "no process accepts the connection";
+  return "it has closed the connection in the handshake: check the port, the cluster id and the mode of authentication";
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps
@@ -412,6 +435,7 @@ void scribe::check_time() {
   auto none = std::chrono::milliseconds{0};
   if (!peer() && now - born_ > limits_->handshake_timeout) {
     ++state_->counters.handshake_timeouts;
+    is_late_ = true;
     cut();
   } else if (limits_->idle_timeout > none && now - heard_ > limits_->idle_timeout) {
     ++state_->counters.idle_timeouts;

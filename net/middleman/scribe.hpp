@@ -42,6 +42,16 @@ public:
   /// Sends as much as the kernel takes at once, and leaves the rest to the event loop. This saves two turns of the loop
   /// for most messages. Returns true if the loop still has to write.
   bool send_now(const manager_ptr& manager);
+
+  /// True if TCP has established the connection, even if it has ended since. May be called by any thread.
+  [[nodiscard]] bool was_established() const noexcept {
+    return was_established_;
+  }
+
+private:
+  void note_establishment();
+
+  std::atomic<bool> was_established_{false};
 };
 
 struct connection_origin {
@@ -93,8 +103,11 @@ public:
   /// True if the handshake is complete and data has arrived recently.
   [[nodiscard]] bool is_lively() const;
 
-  /// Returns why the authentication has failed. Empty: it has not. May be called by any thread.
-  [[nodiscard]] std::string objection();
+  /// Returns why the broker has failed to connect with the error `why`, for the user. May be called by any thread.
+  [[nodiscard]] std::string explain(const caf::error& why);
+
+  /// The same if the authentication has failed. Otherwise empty.
+  [[nodiscard]] std::string objection(const caf::error& why);
 
   [[nodiscard]] bool is_cut() const noexcept {
     return cut_;
@@ -136,6 +149,8 @@ private:
   bool launched_ = false;
   bool expects_payload_ = false;
   std::atomic<bool> cut_{false};
+  std::atomic<bool> is_late_{
+    false}; ///< True if this side has closed the connection, because the handshake took too long.
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;
   clock::time_point broker_heard_ = born_;
@@ -143,7 +158,8 @@ private:
   std::mutex sending_; ///< Protects the next fields, and changes of the channel.
   channel_bytes wire_; ///< Encoded bytes that neither the socket nor `stream_` has.
   std::string objection_;
-  bool is_behind_ = false; ///< True if `stream_` may have unsent bytes, which must leave first.
+  bool is_proving_ = false; ///< True if the peer has begun the authentication, and has not completed it.
+  bool is_behind_ = false;  ///< True if `stream_` may have unsent bytes, which must leave first.
 };
 
 using scribe_handle = caf::intrusive_ptr<scribe>;

@@ -73,7 +73,7 @@ CAF_TEST(the help groups the commands and has examples) {
 CAF_TEST(without a node the program names the address and the option) {
   auto result = run({"status", "--node", own_address() + ":7000"});
   CAF_CHECK(result.end == (ending{4, 0}));
-  CAF_CHECK(result.says(own_address() + ":7000"));
+  CAF_CHECK(result.says(own_address() + ":7000: no process accepts the connection"));
   CAF_CHECK(result.says("--node host:port"));
 }
 

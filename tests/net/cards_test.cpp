@@ -61,8 +61,7 @@ CAF_TEST(a peer with a refused card learns the reason and is accepted with anoth
     two.open_link(one.self());
     CAF_CHECK(!two.status(node_1).connected); // the answer shows that the link exists
     one.open_link(two.self());
-    CAF_CHECK(
-      eventually([&] { return has_line(lines, "refuses this node and says about it: its disk is an old copy"); }));
+    CAF_CHECK(eventually([&] { return has_line(lines, "is refused there, because its disk is an old copy"); }));
     CAF_CHECK_EQUAL(two.status(node_1).connects, 0u);
     start = 7;
     CAF_CHECK(two.await_connected(node_1));
