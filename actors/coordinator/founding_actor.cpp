@@ -46,6 +46,7 @@ public:
         for (const auto& [id, link] : *parts_.links->get()) // includes nodes that have connected
           core_.called_by(id);
         drive();
+        report_refusals();
         report_missing();
         delayed_send(this, founding_tick_interval, founding_tick{});
       },
@@ -78,8 +79,6 @@ private:
           [this, peer = to, asked_at = core_.now()](const founding_reply& reply) {
             core_.tick(now());
             core_.answered(peer, reply, asked_at);
-            if (reply.code == status::invalid_argument)
-              refuser_ = peer;
             drive();
           },
           [](const caf::error&) {}); // the next question follows
@@ -116,17 +115,30 @@ private:
       log_->info("cluster {} is founded, with {} members", cluster_text(record.cluster), record.members.size());
     for (auto& [promise, reply] : std::exchange(waiting_, {}))
       promise.deliver(std::move(reply));
-    if (auto observer = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer))
-      send(caf::actor_cast<founding_observer>(observer), cluster_found{record});
+    tell_observer(cluster_found{record});
     quit();
   }
 
-  void report_missing() {
-    if (core_.last_refusal() != told_refusal_) {
-      told_refusal_ = core_.last_refusal();
-      log_->error("{} refuses to found the cluster: {}. Start all first members with the same list",
-                  parts_.links->name_of(refuser_), told_refusal_);
+  void tell_observer(auto news) {
+    if (auto observer = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer))
+      send(caf::actor_cast<founding_observer>(observer), std::move(news));
+  }
+
+  void report_refusals() {
+    if (core_.refusals() == told_refusals_)
+      return;
+    founding_refused news;
+    for (const auto& [id, reason] : core_.refusals()) {
+      news.refusals[id] = parts_.links->name_of(id) + " refuses to found the cluster: " + reason
+                          + ". Start all first members with the same list";
+      if (told_refusals_[id] != reason)
+        log_->error("{}", news.refusals[id]);
     }
+    told_refusals_ = core_.refusals();
+    tell_observer(std::move(news));
+  }
+
+  void report_missing() {
     if (now() < report_at_)
       return;
     report_at_ = now() + report_interval;
@@ -142,8 +154,7 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   founding_core core_;
   std::vector<std::pair<founding_promise, founding_reply>> waiting_; ///< Answers that wait for the disk.
-  node_id refuser_;                                                  ///< Sender of the last refusal.
-  std::string told_refusal_;
+  std::map<node_id, std::string> told_refusals_;
   time_point report_at_{};
   bool is_over_ = false;
 };

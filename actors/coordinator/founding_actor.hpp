@@ -1,7 +1,9 @@
 /// Founds a new cluster with the other first members, before partition 0 starts; see founding_core.hpp.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <string>
 
 #include "actors/coordinator/founding_core.hpp"
 #include "actors/coordinator/node_caller_actor.hpp"
@@ -14,7 +16,12 @@ struct cluster_found {
   cluster_record record; ///< Durable on this node. Without members: the node joins this cluster.
 };
 
-using founding_observer = cafx::typed<void(cluster_found)>;
+/// The refusals of other first members have changed.
+struct founding_refused {
+  std::map<node_id, std::string> refusals; ///< One sentence for each member that refuses, for the user.
+};
+
+using founding_observer = cafx::typed<void(cluster_found), void(founding_refused)>;
 
 /// Sent to itself while the cluster is not founded.
 struct founding_tick {};
@@ -37,3 +44,4 @@ founding_actor spawn_founding(caf::actor_system& system, founding_parts parts);
 KOMMANDER_LOCAL_MESSAGE(20'290, kommander::cluster_found)
 KOMMANDER_LOCAL_MESSAGE(20'291, kommander::founding_reply)
 KOMMANDER_LOCAL_MESSAGE(20'292, kommander::founding_tick)
+KOMMANDER_LOCAL_MESSAGE(20'293, kommander::founding_refused)

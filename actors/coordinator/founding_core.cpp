@@ -60,8 +60,9 @@ void founding_core::answered(node_id name, const founding_reply& reply, time_poi
   if (reply.code == status::success && attempt_of(reply.ticket) == attempt_number_) {
     found->second.answer = reply;
     found->second.asked_at = asked_at;
+    refusals_.erase(found->first);
   } else if (reply.code == status::invalid_argument) {
-    last_refusal_ = reply.reason;
+    refusals_[found->first] = reply.reason;
   }
   found_if_complete();
 }

@@ -80,9 +80,9 @@ public:
     return now_;
   }
 
-  /// Returns the last refusal of another member; empty: none.
-  [[nodiscard]] const std::string& last_refusal() const noexcept {
-    return last_refusal_;
+  /// Returns the reason of each member that has refused and has not agreed since.
+  [[nodiscard]] const std::map<node_id, std::string>& refusals() const noexcept {
+    return refusals_;
   }
 
 private:
@@ -106,7 +106,7 @@ private:
   std::optional<cluster_record> attempt_;    ///< Founder: last record that was sent.
   std::vector<question> orders_;
   std::optional<cluster_record> decision_;
-  std::string last_refusal_;
+  std::map<node_id, std::string> refusals_;
 };
 
 } // namespace kommander

@@ -126,6 +126,7 @@ node_impl::behavior_type node_impl::make_behavior() {
       return replacement_permission{lost != nullptr && lost->address == x.address && is_dead};
     },
     [this](const cluster_found& x) { on_cluster_found(x); },
+    [this](const founding_refused& x) { founding_refusals_ = x.refusals; },
     [this](const contacts_found& x) { on_contacts(x); },
     [this](const copy_state& x) { return copy<state_part>(x); },
     [this](const end_copy& x) {
@@ -218,12 +219,13 @@ void node_impl::start_services() {
 void node_impl::start_founding() {
   founding_parts parts;
   parts.options.self = parts_.self.id;
+  std::set<std::string> names; // the order of the ids would look random
   for (const auto& member : parts_.founding) {
     parts.options.first_members.push_back(member.id);
     parts.options.addresses.push_back(to_string(member.address));
-    auto& names = parts.options.first_member_names;
-    names += (names.empty() ? "" : ", ") + parts_.links->short_name(member.id) + " at " + to_string(member.address);
+    names.insert(parts_.links->short_name(member.id) + " at " + to_string(member.address));
   }
+  parts.options.first_member_names = fmt::to_string(fmt::join(names, ", "));
   parts.options.random = parts_.identity->card().start_values.front();
   parts.caller = caller_;
   parts.links = parts_.links;
@@ -246,6 +248,7 @@ caf::result<founding_reply> node_impl::on_founding_call(const founding_call& cal
 
 void node_impl::on_cluster_found(const cluster_found& found) {
   founding_ = nullptr;
+  founding_refusals_.clear();
   if (phase_ != node_phase::running)
     return;
   if (!found.record.members.empty()) {

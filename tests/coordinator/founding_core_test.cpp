@@ -167,9 +167,12 @@ CAF_TEST(members with different lists never found a cluster and each learns the 
   all.start(3);
   all.pass(seconds{10});
   CAF_CHECK(all.is_undecided() && all.sent.empty());
-  CAF_CHECK(all.members.at(1).last_refusal().ends_with(" 2,3"));
-  CAF_CHECK(all.members.at(2).last_refusal().ends_with(" 1,2,3"));
-  CAF_CHECK(all.members.at(3).last_refusal().ends_with(" 2,3"));
+  CAF_CHECK(all.members.at(1).refusals().at(node_id{2}).ends_with(" 2,3"));
+  CAF_CHECK(all.members.at(2).refusals().at(node_id{3}).ends_with(" 1,2,3"));
+  CAF_CHECK(all.members.at(3).refusals().at(node_id{2}).ends_with(" 2,3"));
+  all.start(2);
+  all.pass(seconds{2});
+  CAF_CHECK(all.members.at(1).refusals().empty());
 }
 
 CAF_TEST(a server with copied settings and other addresses is refused) {

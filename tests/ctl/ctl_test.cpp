@@ -40,6 +40,15 @@ bool has(const std::string& text, const std::string& part) {
   return text.find(part) != std::string::npos;
 }
 
+/// Waits until the first node refuses `status` with this reason.
+bool is_refused_with(const cluster& servers, const std::string& reason, std::vector<std::string> arguments = {}) {
+  arguments.insert(arguments.begin(), {"status", "--json"});
+  return eventually([&] {
+    auto status = run_ctl(servers, {0}, arguments);
+    return status.end == refused && has(status.output, reason);
+  });
+}
+
 /// Returns the length of the longest line. Characters of UTF-8 count once.
 std::size_t width_of(const std::string& text) {
   std::istringstream in{text};
@@ -199,6 +208,10 @@ CAF_TEST(nodes with a secret accept only programs that know it) {
     auto known = "--client-secret-file=" + (files / "secret");
     auto name = "--cluster-id=" + options.cluster_id;
     CAF_CHECK(has(output_of(servers, {"status"}, unreachable), "--client-secret-file"));
+    std::ofstream{files / "wrong"} << "this is not the secret of the nodes.\n";
+    auto wrong = "--client-secret-file=" + (files / "wrong");
+    CAF_CHECK(has(output_of(servers, {"status", wrong, name}, unreachable), "both sides have the same secret"));
+    CAF_CHECK(has(output_of(servers, {"status", known}, unreachable), "check the port, the cluster id"));
     CAF_CHECK(has(output_of(servers, {"status", known, name}), "3 of 3 members up"));
     for (const auto* command : {"create", "check", "events"})
       CAF_CHECK(has(output_of(servers, {command, known, name}, refused), "client_rights"));
@@ -230,15 +243,32 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
   });
 }
 
-CAF_TEST(status names the first member that a new cluster waits for) {
+CAF_TEST(status names a first member that is missing or has another list) {
   cluster servers{patient_options(1)};
   servers.start(0);
   servers.start(1);
-  auto missing = "no connection to n3 at " + to_string(servers.raft_address(2)) + ".";
-  CAF_CHECK(eventually([&] {
-    auto status = run_ctl(servers, {0}, {"status", "--json"});
-    return status.end == refused && has(status.output, missing);
-  }));
+  auto third = "n3 at " + to_string(servers.raft_address(2));
+  CAF_CHECK(is_refused_with(servers, "no connection to " + third + "."));
+  auto command = servers.command_line(2);
+  for (auto& argument : command)
+    argument += argument.starts_with("--initial-cluster=") ? ",n4@" + to_string(servers.client_address(2)) : "";
+  servers.process(2) = child{{command, servers.scratch() / "other-list"}};
+  CAF_CHECK(is_refused_with(servers, third + " refuses to found the cluster: it was started with other first members"));
+}
+
+CAF_TEST(status names a first member with another secret) {
+  scratch_folder files;
+  cluster_options options{.nodes = 2, .partitions = 1};
+  options.security = [&](std::size_t node) -> std::vector<std::string> {
+    auto file = files / std::to_string(node);
+    std::ofstream{file} << "this is the secret of only node " << node << '\n';
+    return {"--node-auth-mode=shared-secret", "--node-shared-secret-file=" + file};
+  };
+  cluster servers{options};
+  servers.start_all();
+  CAF_CHECK(is_refused_with(
+    servers, "n2 runs, but has no connection to n1: it has closed the connection during the authentication",
+    {"--client-secret-file=" + (files / "0"), "--cluster-id=" + options.cluster_id}));
 }
 
 CAF_TEST(events and entries are printed line by line) {

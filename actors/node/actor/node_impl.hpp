@@ -361,6 +361,7 @@ private:
   node_caller_actor caller_;
   forwarder_actor forwarder_;
   founding_actor founding_;                                               ///< Null if the cluster exists.
+  std::map<node_id, std::string> founding_refusals_;                      ///< See `founding_refused`.
   std::vector<std::pair<time_point, operation_promise>> joining_callers_; ///< Until the cluster exists, or this time.
   coordinator_actor coordinator_; ///< This and the next two are null until the cluster exists.
   member_actor member_;

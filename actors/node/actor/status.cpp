@@ -86,6 +86,8 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
       if (!link.connected && !link.refusal.empty() && parts_.links->is_member(parts_.links->with_disk(link.peer)))
         refusals.push_back(parts_.links->short_name(link.peer) + " runs, but has no connection to "
                            + parts_.links->short_name(parts_.self.id) + ": " + link.refusal);
+      else if (auto found = founding_refusals_.find(link.peer); link.connected && found != founding_refusals_.end())
+        refusals.push_back(found->second);
     auto check = [&](const auto& member) {
       auto name = without_disk(member.id);
       auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
