@@ -121,6 +121,16 @@ std::string fault_of(const CLI::ConfigItem& item) {
 /// Reads a configuration file with '-' or '_' in its names. CLI11 gets one line at a time, because it would ignore a
 /// second line with the same name, and the lines after an open list. The node could then run without authentication.
 struct strict_config : CLI::ConfigTOML {
+  explicit strict_config(const CLI::App& declared) : app{declared} {}
+
+  const CLI::App& app;
+
+  /// CLI11 reads a name alone as "true", which only suits a flag.
+  [[nodiscard]] bool lacks_value(const std::string& name, const std::string& line) const {
+    const auto* option = app.get_option_no_throw("--" + name);
+    return option != nullptr && option->get_expected_min() > 0 && line.find('=') >= line.find('#');
+  }
+
   std::vector<CLI::ConfigItem> from_config(std::istream& file) const override {
     std::vector<CLI::ConfigItem> settings;
     std::map<std::string, int> lines;
@@ -132,6 +142,8 @@ struct strict_config : CLI::ConfigTOML {
         item.name = with_dashes(item.name);
         auto fault = fault_of_value(line);
         fault = fault.empty() ? fault_of(item) : fault;
+        if (fault.empty() && lacks_value(item.name, line))
+          fault = "has no value: write \"" + item.name + " = VALUE\", or remove the line";
         if (auto [first, is_new] = lines.emplace(item.name, number); fault.empty() && !is_new)
           fault = "is also set in line " + std::to_string(first->second) + ": remove one of the lines";
         if (!fault.empty())
@@ -216,7 +228,7 @@ void declare_others(CLI::App& app, kommander::raft_config& raft) {
 
 void declare(CLI::App& app, command_line& line, options& out) {
   app.set_config("--config", "", "File with options, a line each: raft-nodename = n1");
-  app.config_formatter(std::make_shared<strict_config>());
+  app.config_formatter(std::make_shared<strict_config>(app));
   app.allow_config_extras(CLI::config_extras_mode::error); // a misspelt name must not be ignored
   app.set_help_all_flag("--long-help", "Print this help with all settings, and exit");
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");

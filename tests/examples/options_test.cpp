@@ -315,6 +315,8 @@ CAF_TEST(unknown names and empty values in the configuration file are refused) {
   refused({"--config", misspelt.path()}, {"raft-nodenam"});
   options_file empty{"wal-adapter = memory\nraft-port = 1\njoin =\n"};
   refused({"--config", empty.path()}, {"line 3: join", "empty"});
+  options_file bare{"wal-adapter = memory\nenable-pre-vote\nkv-path\n"};
+  refused({"--config", bare.path()}, {"line 3: kv-path", "has no value"});
 }
 
 CAF_TEST(a setting that the configuration file has twice is refused) {
