@@ -7,7 +7,9 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/coordinator/eviction.hpp"
 #include "actors/coordinator/last_copy_check.hpp"
+#include "actors/coordinator/majority_check.hpp"
 
 namespace kommander {
 
@@ -110,6 +112,7 @@ private:
     /// Begin of maintenance: number of partitions that the node leads. Unset: not known.
     std::optional<std::uint64_t> leaders = {};
     std::optional<last_copy_check> check = {}; ///< Set until a leave may begin.
+    majority_check majority{};                 ///< Must hold before a leave begins.
   };
 
   // -- callers --------------------------------------------------------------------------------------------------------
@@ -130,11 +133,6 @@ private:
     auto leaves = change.what == membership_change::leave || change.what == membership_change::remove;
     const auto* member = core_.known().find(node);
     auto is_leaving = member != nullptr && member->role == member_role::leaving;
-    if (auto down = missing_without(node); leaves && !is_leaving && !down.empty())
-      return result_of(status::insufficient_voters,
-                       parts_.links->short_name(node)
-                         + " cannot leave: without it, no majority of the voters runs. Start " + down + ", or remove "
-                         + down + " first");
     auto is_own_leave = node == self && leaves;
     waiting caller{0, {}, is_own_leave ? wish::left : wish::other, node, {}, is_own_leave};
     caller.deadline = now() + bounded(change.timeout);
@@ -143,8 +141,11 @@ private:
       caller.change.node = node;
       caller.change.expected = change.expected;
     }
-    if (leaves)
-      caller.check.emplace(node, member != nullptr && !is_leaving ? voters_without(node) : std::set<node_id>{});
+    if (leaves) {
+      auto staying = member != nullptr && !is_leaving ? voters_without(node) : std::set<node_id>{};
+      caller.check.emplace(node, staying);
+      caller.majority = majority_check{staying};
+    }
     return wait(std::move(caller));
   }
 
@@ -172,7 +173,7 @@ private:
     return promise;
   }
 
-  // -- the last copy of the application's data in partition 0 -----------------------------------------------------------
+  // -- checks before a leave --------------------------------------------------------------------------------------------
 
   [[nodiscard]] std::set<node_id> voters_without(node_id node) const {
     auto voters = core_.known().in_role(member_role::voter);
@@ -181,24 +182,30 @@ private:
   }
 
   void ask_for_data(std::uint64_t number, node_id node) {
-    auto note = [=, this](system_data data) {
-      if (auto found = std::ranges::find(waiting_, number, &waiting::number); found != waiting_.end() && found->check)
+    auto note = [=, this](bool runs, system_data data) {
+      if (auto found = std::ranges::find(waiting_, number, &waiting::number); found != waiting_.end() && found->check) {
         found->check->answered(node, data);
+        runs ? found->majority.answered(node) : found->majority.failed(node);
+        found->again = runs ? found->again : now() + member_retry_delay;
+      }
       drive();
     };
     auto answered = [note](const node_status& answer) {
       if (answer.partitions.empty() || answer.partitions.front().code != status::success)
-        return note(system_data::unknown);
-      note(answer.partitions.front().snapshot_required ? system_data::missing : system_data::present);
+        return note(true, system_data::unknown);
+      note(true, answer.partitions.front().snapshot_required ? system_data::missing : system_data::present);
     };
     if (auto owner = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer)) // or this node stops
       request(caf::actor_cast<status_source>(owner), caf::infinite, get_status{{system_partition}, node})
-        .then(answered, [note](const caf::error&) { note(system_data::unknown); });
+        .then(answered, [note](const caf::error&) { note(false, system_data::unknown); });
   }
 
   void begin_permitted_leaves() {
     for (auto& caller : waiting_) {
-      if (!caller.check || caller.check->may_leave() != true)
+      if (caller.check && !caller.majority.holds() && now() >= caller.again)
+        for (auto node : caller.majority.take_repeats())
+          ask_for_data(caller.number, node);
+      if (!caller.check || !caller.majority.holds() || caller.check->may_leave() != true)
         continue;
       caller.check.reset();
       if (caller.what == wish::left) {
@@ -440,6 +447,11 @@ private:
       return result_of(status::success, {});
     if (caller.check && caller.check->may_leave() == false)
       return last_copy_refusal(caller.node);
+    if (auto down = caller.check && !caller.majority.holds() ? missing_for(caller) : ""; !down.empty())
+      return result_of(status::insufficient_voters,
+                       parts_.links->short_name(caller.node)
+                         + " cannot leave: without it, no majority of the voters runs. Start " + down + ", or remove "
+                         + down + " first");
     if (caller.what == wish::voter && !hindered_.empty())
       return result_of(status::snapshot_required, hindrance());
     if (now() < caller.deadline)
@@ -474,19 +486,17 @@ private:
     return seen != nullptr && seen->state == liveness::dead;
   }
 
-  /// Returns the suspected and dead voters if the cluster had no live majority without `node`. Empty: it has one.
-  [[nodiscard]] std::string missing_without(node_id node) const {
-    auto voters = voters_without(node);
-    std::size_t dead = 0;
-    std::string names;
-    for (auto voter : voters) {
-      const auto* seen = view_ ? view_->find(voter) : nullptr;
-      if (seen == nullptr || seen->state == liveness::alive)
-        continue;
-      ++dead;
-      names += (names.empty() ? "" : ", ") + parts_.links->short_name(voter);
-    }
-    return 2 * (voters.size() - dead) > voters.size() ? std::string{} : names;
+  /// Returns the suspected and dead voters that prevent a leave. Empty: a majority may still answer.
+  [[nodiscard]] std::string missing_for(const waiting& caller) const {
+    auto hopeful = caller.majority;
+    for (auto voter : caller.majority.silent())
+      if (!view_ || !is_in_doubt(*view_, voter))
+        hopeful.answered(voter);
+    return hopeful.holds() ? "" : names_of(hopeful.silent());
+  }
+
+  [[nodiscard]] std::string names_of(const std::set<node_id>& nodes) const {
+    return parts_.links->short_names({nodes.begin(), nodes.end()});
   }
 
   /// True if the roster here lacks a removed member. It may be an old version, from before the member had joined.
@@ -518,6 +528,8 @@ private:
     if (caller.what == wish::voter && join.phase == join_phase::catching_up && join.partitions > 0)
       text += "; it has caught up with " + std::to_string(join.caught_up) + " of " + std::to_string(join.partitions)
               + " partitions";
+    if (!caller.majority.holds())
+      text += "; the leave has not begun without an answer from " + names_of(caller.majority.silent());
     if (caller.what == wish::left)
       text += "; the request is withdrawn";
     return core_.last_error().empty() ? text : text + "; last refusal: " + core_.last_error();

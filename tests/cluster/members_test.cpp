@@ -114,7 +114,7 @@ CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
   keyed_cluster x{{.seed = 3, .nodes = 2}};
   CAF_REQUIRE(x.wait_for_voters({1, 2}));
   x.nodes->crash(2);
-  CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::proposal_timeout);
+  CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::insufficient_voters);
   CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{2}, 5s)).code, status::proposal_timeout);
   x.nodes->crash(1);
   CAF_REQUIRE(x.nodes->start(1).ok());
@@ -211,6 +211,17 @@ CAF_TEST(a node that crashes while it joins continues after its restart) {
   CAF_CHECK(x.wait_for_voters({1, 2, 3, number}));
   x.end_writers();
   x.check();
+}
+
+CAF_TEST(no leave begins that needs a member which has crashed unnoticed) {
+  keyed_cluster x{{.seed = 10}};
+  CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
+  x.nodes->crash(3);
+  auto first = x.nodes->ask<membership_result>(x.nodes->node(1), leave_cluster(20s));
+  auto second = x.nodes->ask<membership_result>(x.nodes->node(1), remove_member(node_id{2}, 100ms));
+  CAF_CHECK_EQUAL(x.nodes->await(first).code, status::insufficient_voters);
+  CAF_CHECK_NOT_EQUAL(x.nodes->await(second).reason.find("without an answer from n3"), std::string::npos);
+  CAF_CHECK_EQUAL(x.roster().in_role(member_role::voter).size(), 3u);
 }
 
 CAF_TEST(a member cannot leave if no majority would run without it) {
