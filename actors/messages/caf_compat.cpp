@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "actors/common/log.hpp"
 #include "actors/messages/caf_generation.hpp"
@@ -65,6 +66,23 @@ std::optional<std::string> thrown_text(const caf::error& answer) {
 
 void log_thrown(const std::exception_ptr& exception) {
   component_logger("actors")->error("a state machine has thrown: {}", text_of(exception));
+}
+
+void fail_open_requests(caf::scheduled_actor& self) {
+  struct access : caf::scheduled_actor {
+    using scheduled_actor::multiplexed_responses_;
+  };
+  auto& open = self.*&access::multiplexed_responses_;
+  auto fail = [](auto& handler) {
+    auto reason = caf::make_message(caf::make_error(caf::sec::request_receiver_down));
+    if constexpr (requires { handler.first; }) // CAF 1.x stores the timeout with it
+      handler.first(reason);
+    else
+      handler(reason);
+  };
+  while (!open.empty()) // a handler may send the next request
+    for (auto& [id, handler] : std::exchange(open, {}))
+      fail(handler);
 }
 
 void use_library_handlers(caf::scheduled_actor* self) {

@@ -498,10 +498,15 @@ void node_impl::continue_stop() {
     phase_ = node_phase::ending_links;
     end_links();
   }
-  if (phase_ == node_phase::ending_links && links_.empty()) {
-    phase_ = node_phase::ended;
-    quit(exit_reason_);
-  }
+  if (phase_ == node_phase::ending_links && links_.empty())
+    end();
+}
+
+/// Callers may still wait for answers that this actor awaits from its ended parts.
+void node_impl::end() {
+  phase_ = node_phase::ended;
+  cafx::fail_open_requests(*this);
+  quit(exit_reason_);
 }
 
 void node_impl::end_logs() {
@@ -549,8 +554,7 @@ void node_impl::on_tick() {
   constexpr const char* parts[] = {"", "partitions", "the log", "links", ""};
   stop_failure_ = "these parts did not stop in time: " + std::string{parts[static_cast<int>(phase_)]};
   log_->error("stop: {}", stop_failure_);
-  phase_ = node_phase::ended;
-  quit(exit_reason_);
+  end();
 }
 
 node_actor spawn_node(caf::actor_system& system, node_parts parts) {

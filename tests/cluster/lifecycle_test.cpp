@@ -370,6 +370,25 @@ CAF_TEST(requests while a node stops are answered) {
   CAF_CHECK_EQUAL(answers, 3u);
 }
 
+CAF_TEST(requests for the status are answered at each moment of a stop) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    cluster_options options;
+    options.seed = seed;
+    virtual_cluster cluster{options};
+    cluster.start_all();
+    auto node = cluster.node(1);
+    std::vector<testing::pending_ptr<node_status>> answers;
+    for (auto stopped = cluster.ask<operation_result>(node, stop{}); !stopped->done();) {
+      answers.push_back(cluster.ask<node_status>(node, get_status{}));
+      for (auto i = 0; i < 10; ++i)
+        if (!cluster.scheduler.step())
+          cluster.scheduler.run_for(1ms);
+    }
+    cluster.scheduler.settle();
+    CAF_CHECK(std::ranges::all_of(answers, [](const auto& answer) { return answer->done(); }));
+  }
+}
+
 CAF_TEST(all actors of a node end with it) {
   using ending = std::function<void(virtual_cluster&, raft_actor&)>;
   const ending endings[] = {

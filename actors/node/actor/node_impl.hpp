@@ -330,6 +330,7 @@ private:
   void bound_hand_over();
   void end_partitions();
   void continue_stop();
+  void end();
   void end_logs();
   void end_links();
   void on_tick();

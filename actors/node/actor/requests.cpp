@@ -152,6 +152,8 @@ operation_result node_impl::absence(partition_id partition) const {
   auto name = "partition " + to_string(partition);
   if (const auto& reason = leadership_.failure(partition); !reason.empty())
     return {status::errored, reason};
+  if (phase_ != node_phase::running)
+    return {status::stopping, "this node is stopping"};
   if (leadership_.find(partition) != nullptr)
     return {status::restore_in_progress, name + " is starting on this node"};
   if (!hosting_.map())

@@ -57,6 +57,9 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
 /// Takes the answer to a request, or null and the error.
 using answer_handler = std::function<void(message_content* answer, const caf::error& why)>;
 
+/// Gives an error to the handlers of all requests that `self` has sent and that have no answer yet. `quit` would drop them.
+void fail_open_requests(caf::scheduled_actor& self);
+
 /// Makes `self` give the answer to its request `id` to `answered`. `limit` 0: no timeout.
 void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
                   std::chrono::milliseconds limit);
