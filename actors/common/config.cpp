@@ -135,7 +135,8 @@ constexpr setting_info table[] = {
    "within a quarter of this time, or ten times this time after the last slow write. An idle partition makes such "
    "writes by itself."},
   {MEMBER(machine_stall_timeout), timespan,
-   "Time without an answer after which a state machine counts as hanging. A leader then hands over to a node with a "
+   "Time without an answer for entries after which a state machine counts as hanging. A leader then hands over to a "
+   "node with a "
    "state machine that answers, and leads again only after it has caught up."},
   {MEMBER(compact_every_operations), any,
    "Committed entries between two compactions of a partition's log. 0: logs are never compacted."},

@@ -156,10 +156,11 @@ public:
       return {true, {}}; // is in the file already
     if (request.offset == 0)
       own.state->forget(key_set{request.what.range});
-    auto is_whole = load_pairs(*own.state, request.data);
+    if (!load_pairs(*own.state, request.data))
+      return {false, "the moved data are damaged"};
     own.index = request.index;
     ++own.fresh;
-    return {is_whole, is_whole ? "" : "the moved data are damaged"};
+    return {true, {}};
   }
 
   applied drop(const drop_range& request) {

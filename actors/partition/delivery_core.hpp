@@ -8,6 +8,7 @@
 /// machine stops at one of them, as it did before the restart, the error then names the entry.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <map>
 #include <optional>
@@ -131,6 +132,11 @@ public:
   /// Number of waiting entries, including those of the outstanding message.
   [[nodiscard]] std::size_t waiting() const noexcept {
     return waiting_.size() + distance(handled_, outstanding_);
+  }
+
+  /// True if an entry after the outstanding message matches.
+  [[nodiscard]] bool has_waiting(const auto& matches) const {
+    return std::ranges::any_of(waiting_, [&](const item& each) { return each.deliver && matches(*each.deliver); });
   }
 
   /// Releases the unused memory of the queue.

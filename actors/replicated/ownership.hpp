@@ -85,6 +85,11 @@ public:
     return current_;
   }
 
+  /// True if the operation has ended in this partition, with or without success.
+  [[nodiscard]] bool has_ended(operation_id operation) const noexcept {
+    return operation <= last_over_;
+  }
+
   /// Returns the moving keys of the present fence, if any.
   [[nodiscard]] const std::optional<moving_state>& fence() const noexcept {
     return fence_;

@@ -197,8 +197,12 @@ struct export_range {
 /// entry: once per start, and again after a restart. Each part adds data to the machine. Offset 0 starts a new copy,
 /// which replaces the earlier parts of the same operation. Parts may be applied at once, because nothing reads or
 /// writes these keys before the last part. The machine must remember which keys came with the latest operation, also in
-/// `export_state`, because a `drop_range` may remove them. If the leader's machine answers an `error` or `ok == false`,
-/// the operation is rolled back. Unlike in `import_state`, each part is exactly one exported part.
+/// `export_state`, because a `drop_range` may remove them. Unlike in `import_state`, each part is exactly one
+/// exported part.
+///
+/// A machine that answers an `error` or `ok == false` must not count `index` as applied. It then receives no further
+/// entries of the target. If it is the leader's machine, the operation is rolled back, and all machines continue.
+/// Otherwise the operation may succeed without this replica; a restart of its node delivers the part again.
 struct import_range {
   moving_state what;
   log_index index;
@@ -208,7 +212,8 @@ struct import_range {
 };
 
 /// Delivered through the log, like an entry: the machine deletes data that the partition no longer owns. In the source
-/// of a split (`partition` is `what.source`): the moved data. In the target of a failed merge: the copied data.
+/// of a split (`partition` is `what.source`): the moved data. In the target of a failed merge: the copied data. An
+/// exception stops the partition on this node, as with `apply_entries`.
 struct drop_range {
   moving_state what;
   partition_id partition;

@@ -1,6 +1,9 @@
 #include "tests/cluster/keyed_store.hpp"
 
 #include <sstream>
+#include <stdexcept>
+
+#include "tests/cluster/answer_after.hpp"
 
 namespace cluster_test {
 
@@ -158,11 +161,16 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
           lines_of(moving_part(disk->states[x.what.source], x.what));
       return part_of(cafx::state(self).exports.at({x.what.source, x.session}), x.cursor, x.bytes_max);
     },
-    [=](const import_range& x) {
+    [=](const import_range& x) -> caf::result<import_result> {
       ++watch->imports;
-      return watch->refuse_import ? import_result{false, "no room"} : add(*disk, x);
+      auto answer = watch->refuse_import ? import_result{false, "no room"} : add(*disk, x);
+      return watch->import_time.count() == 0 ? answer : answer_after(self, watch->import_time, answer);
     },
-    [=](const drop_range& x) { return drop(*disk, x); },
+    [=](const drop_range& x) {
+      if (watch->throw_at_drop)
+        throw std::runtime_error{"cannot delete"};
+      return drop(*disk, x);
+    },
   };
 }
 

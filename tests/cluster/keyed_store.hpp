@@ -1,6 +1,7 @@
 /// A divisible state machine with a list of words for each key, written as "key=word". Its state survives the node.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <memory>
 #include <set>
@@ -27,9 +28,11 @@ struct keyed_disk {
 
 /// Faults of the state machine of one node.
 struct keyed_watch {
-  bool refuse_export = false; ///< Of ranges.
-  bool refuse_import = false; ///< The same.
-  std::size_t imports = 0;    ///< Number of imported parts of ranges.
+  bool refuse_export = false;               ///< Of ranges.
+  bool refuse_import = false;               ///< The same.
+  bool throw_at_drop = false;               ///< The same.
+  std::chrono::milliseconds import_time{0}; ///< Time until the answer for a part.
+  std::size_t imports = 0;                  ///< Number of imported parts of ranges.
 };
 
 kommander::divisible_state_machine spawn_keyed_store(caf::actor_system& system, std::shared_ptr<keyed_disk> disk,

@@ -26,6 +26,20 @@ void small_parts(raft_config& x) {
   x.snapshot_chunk_bytes = 100;
 }
 
+/// Waits until the status of a replica names this cause of a failure.
+void await_failure(keyed_cluster& x, std::size_t number, partition_id partition, const std::string& cause) {
+  auto failure = [&] {
+    return x.nodes->await(x.nodes->ask<partition_status>(x.nodes->node(number), get_partition_status{partition}))
+      .failure;
+  };
+  x.nodes->wait_until([&] { return failure().find(cause) != std::string::npos; }, "the status names: " + cause);
+}
+
+void restart(keyed_cluster& x, std::size_t number) {
+  x.nodes->stop(number);
+  x.nodes->start_all();
+}
+
 } // namespace
 
 CAF_TEST(a cluster begins with the map that its first leader wrote) {
@@ -238,6 +252,47 @@ CAF_TEST(a merge that fails leaves no trace in the survivor) {
   x.check();
   CAF_CHECK(x.disks[0]->states[p1].keys == before);
   CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
+  x.check();
+}
+
+CAF_TEST(a refusal of moved data that comes after the timeout of its proposal still rolls the operation back) {
+  for (auto merges : {false, true}) {
+    keyed_cluster x{{.seed = 23, .partitions = 2, .adjust = {}}};
+    put_many(x, 20);
+    for (auto& watch : x.watches)
+      *watch = {.refuse_import = true, .import_time = 2 * x.nodes->config_of(1).proposal_timeout};
+    auto ended = merges ? x.change_and_await(merge_partitions(p1, p2)) : x.change_and_await(split_partition(p1));
+    CAF_CHECK_EQUAL(ended.code, status::errored);
+    CAF_CHECK(ended.reason.find("no room") != std::string::npos);
+    put_many(x, 20, "after");
+    x.check();
+  }
+}
+
+CAF_TEST(a follower that refuses moved data serves nothing until a restart has delivered them) {
+  keyed_cluster x{{.seed = 24, .partitions = 2, .adjust = small_parts}};
+  put_many(x, 40);
+  auto follower = x.nodes->leader_of(p1) % 3 + 1;
+  x.watches[follower - 1]->refuse_import = true;
+  CAF_REQUIRE_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
+  put_many(x, 40, "after");
+  await_failure(x, follower, p1, "no room");
+  CAF_CHECK_EQUAL(x.nodes->call(follower, read_barrier{p1, read_policy::local}).error().code, status::errored);
+  x.watches[follower - 1]->refuse_import = false;
+  restart(x, follower);
+  x.check();
+}
+
+CAF_TEST(a state machine that throws when it deletes moved data stops until a restart has deleted them) {
+  keyed_cluster x{{.seed = 25, .partitions = 1, .adjust = {}}};
+  put_many(x, 20);
+  auto leader = x.nodes->leader_of(p1);
+  x.watches[leader - 1]->throw_at_drop = true;
+  CAF_REQUIRE_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
+  await_failure(x, leader, p1, "(type \"drop_range\") of partition 1: cannot delete");
+  put_many(x, 20, "after");
+  x.watches[leader - 1]->throw_at_drop = false;
+  restart(x, leader);
   x.check();
 }
 

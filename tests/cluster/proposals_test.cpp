@@ -145,6 +145,19 @@ CAF_TEST(a manual proposal that is not decided in time is rolled back) {
   CAF_CHECK(cluster.payloads().empty());
 }
 
+CAF_TEST(a commit after the limit is refused although no tick has rolled the proposal back yet) {
+  started cluster;
+  auto x = manual({bytes{std::string{"a"}}});
+  x.decide_within = 1ms;
+  auto leader = cluster.leader_of(p);
+  auto ticket = cluster.call(leader, x)->ticket;
+  cluster.scheduler.run_for(2ms);
+  CAF_REQUIRE_EQUAL(cluster.open_tickets(leader), 1u);
+  auto late = cluster.await(cluster.ask<propose_result>(cluster.node(leader), commit_proposal{p, ticket}));
+  CAF_CHECK_EQUAL(late.code, status::errored);
+  CAF_CHECK(cluster.payloads().empty());
+}
+
 CAF_TEST(the number of undecided proposals is limited) {
   cluster_options options;
   options.adjust = [](raft_config& x) {

@@ -1,5 +1,7 @@
 #include "tests/cluster/vault.hpp"
 
+#include "tests/cluster/answer_after.hpp"
+
 namespace cluster_test {
 
 using namespace kommander;
@@ -66,7 +68,8 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
     [=](const export_state& x) -> caf::result<state_chunk> {
       if (watch->mute_export)
         return cafx::state(self).unanswered.emplace_back(self->make_response_promise<state_chunk>());
-      return give(*disk, *watch, cafx::state(self), x);
+      auto part = give(*disk, *watch, cafx::state(self), x);
+      return watch->export_time.count() == 0 ? part : answer_after(self, watch->export_time, part);
     },
     [=](const end_export& x) {
       if (cafx::state(self).exports.erase(x.session) > 0)

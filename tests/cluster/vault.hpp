@@ -1,6 +1,7 @@
 /// A `full_state_machine` with a state that survives the node, like data on the application's own disk.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -23,15 +24,16 @@ struct vault_disk {
 
 /// Faults and counters of the state machine of one node.
 struct vault_watch {
-  bool mute_export = false;           ///< Never answers.
-  bool throw_at_export = false;       ///< Throws instead of an export.
-  bool refuse_import = false;         ///< Refuses the last part.
-  std::function<void()> before_part;  ///< Called before a part of an import is answered.
-  std::function<void()> at_import;    ///< Called after a state was installed, before the answer.
-  std::size_t exports = 0;            ///< Exported parts.
-  std::size_t imports = 0;            ///< Installed states.
-  std::size_t open_exports = 0;       ///< Open sessions.
-  std::vector<std::uint64_t> applied; ///< Indexes in order of arrival.
+  bool mute_export = false;                 ///< Never answers.
+  std::chrono::milliseconds export_time{0}; ///< Time until the answer for a part.
+  bool throw_at_export = false;             ///< Throws instead of an export.
+  bool refuse_import = false;               ///< Refuses the last part.
+  std::function<void()> before_part;        ///< Called before a part of an import is answered.
+  std::function<void()> at_import;          ///< Called after a state was installed, before the answer.
+  std::size_t exports = 0;                  ///< Exported parts.
+  std::size_t imports = 0;                  ///< Installed states.
+  std::size_t open_exports = 0;             ///< Open sessions.
+  std::vector<std::uint64_t> applied;       ///< Indexes in order of arrival.
 };
 
 inline void add_to(vault_disk::state& x, const kommander::entry& e) {

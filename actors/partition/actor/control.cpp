@@ -11,6 +11,8 @@ namespace {
 /// Separates the session numbers of range exports from those of snapshots.
 constexpr std::uint64_t range_sessions = std::uint64_t{1} << 63;
 
+constexpr const char* not_divisible = "it is not a divisible_state_machine";
+
 } // namespace
 
 /// Returns the ownership after the last entry of this leader, committed or not.
@@ -61,7 +63,13 @@ std::optional<control_result> partition_impl::refuse_control(const control_propo
   };
   next_pending_.reset();
   settle_pending();
-  if (auto no = works() && !partition_ ? std::nullopt : refuse_now()) // partition 0 needs no state machine for the map
+  auto change = partition_ ? decode_ownership_change(request.payload) : std::nullopt;
+  auto is_refused = change && lacks_import() && change->what.operation == refused_import_.operation && core_.is_ready();
+  if (is_refused && change->step == ownership_step::import)
+    return import_refusal();
+  // The map needs no state machine, and neither does the rollback that lets one continue.
+  auto needs_machine = partition_ && !(is_refused && change->step == ownership_step::discard);
+  if (auto no = works() && !needs_machine ? std::nullopt : refuse_now())
     return refused(no->code, std::move(no->reason));
   if (!core_.is_ready())
     return refused(status::node_is_not_leader, explain(status::node_is_not_leader, partition_));
@@ -69,7 +77,6 @@ std::optional<control_result> partition_impl::refuse_control(const control_propo
     return decode_map_command(request.payload)
              ? std::nullopt
              : std::optional{refused(status::invalid_argument, "the payload is not a map command")};
-  auto change = decode_ownership_change(request.payload);
   if (!change)
     return refused(status::invalid_argument, "the payload is not a step of an operation");
   if (change->step == ownership_step::import && !parts_.machine.divisible)
@@ -82,6 +89,8 @@ std::optional<control_result> partition_impl::refuse_control(const control_propo
   auto found = after.commit(*change);
   if (found.code != status::success)
     return std::nullopt; // the state here may be old, so the log decides
+  if (!found.is_new && change->step == ownership_step::import && delivery_.waiting() > 0)
+    return std::nullopt; // the state machine may still refuse the first entry, so the answer must follow it
   if (!found.is_new)
     return control_result{status::success, delivery_.handled(), known_leader(), {}};
   next_pending_ = pending_ownership{{}, core_.current_term(), std::move(after)};
@@ -94,6 +103,8 @@ control_result partition_impl::control_result_of(const core_reply& reply) {
     return result;
   if (reply.index <= delivery_.taken_over())
     return {status::replication_failed, reply.index, known_leader(), "this replica has installed a snapshot meanwhile"};
+  if (lacks_import() && reply.index > delivery_.handled())
+    return import_refusal();
   if (auto outcome = delivery_.take_outcome(reply.index)) {
     result.code = outcome->code;
     result.reason = std::move(outcome->reason);
@@ -107,42 +118,69 @@ control_result partition_impl::control_result_of(const core_reply& reply) {
 
 void partition_impl::deliver_step(const entry& step_entry) {
   if (auto part = decode_restored_part(step_entry.payload))
-    return deliver_restored(step_entry.index, std::move(*part));
-  auto change = decode_ownership_change(step_entry.payload);
-  auto at = step_entry.index;
-  auto refused = [this, at](const caf::error& reason) {
-    on_step_done(at, text_of(reason), reason == caf::sec::request_receiver_down);
-  };
-  if (!change)
-    return on_step_done(at, "the step cannot be read", false);
+    return deliver_restored(std::move(*part));
+  auto change = *decode_ownership_change(step_entry.payload); // the library's state has read it
+  if (change.step == ownership_step::import)
+    return deliver_import(step_entry.index, std::move(change));
   if (!parts_.machine.divisible)
-    return on_step_done(at, "it is not a divisible_state_machine", false);
-  if (change->step == ownership_step::import)
-    request(parts_.machine.divisible, caf::infinite,
-            import_range{change->what, at, change->offset, change->data, change->last})
-      .then(
-        [this, at](const import_result& reply) {
-          on_step_done(at, reply.ok ? "" : reply.reason.empty() ? "it gives no reason" : reply.reason, false);
-        },
-        refused);
-  else
-    request(parts_.machine.divisible, caf::infinite, drop_range{change->what, partition_, at})
-      .then([this](const applied& reply) { on_applied(reply); }, refused);
+    return on_apply_error(error_of({status::errored, not_divisible}));
+  outstanding_type_ = "drop_range";
+  ask<applied>(
+    parts_.machine.divisible, drop_range{change.what, partition_, step_entry.index},
+    [this](const applied& reply) { on_applied(reply); }, [this](const caf::error& reason) { on_apply_error(reason); });
 }
 
-void partition_impl::on_step_done(log_index at, const std::string& failure, bool machine_is_gone) {
+void partition_impl::deliver_import(log_index at, ownership_change change) {
+  auto operation = change.what.operation;
+  if (!parts_.machine.divisible)
+    return on_import_refused(operation, not_divisible);
+  ask<import_result>(
+    parts_.machine.divisible, import_range{change.what, at, change.offset, std::move(change.data), change.last},
+    [=, this](const import_result& reply) {
+      reply.ok ? on_applied({}) : on_import_refused(operation, reply.reason.empty() ? "no reason" : reply.reason);
+    },
+    [=, this](const caf::error& reason) {
+      reason == caf::sec::request_receiver_down ? on_apply_error(reason)
+                                                : on_import_refused(operation, text_of(reason));
+    });
+}
+
+/// Another replica may have accepted the part, so the operation may still be committed. This replica would then serve
+/// the keys without their data. So its state machine stops here, and a restart delivers the part again.
+void partition_impl::on_import_refused(operation_id operation, const std::string& why) {
   if (!works())
+    return on_apply_error(error_of({status::errored, why})); // lets a stop continue
+  auto at = outstanding_.front().index;
+  auto reason = "the state machine has refused data that move to partition " + to_string(partition_) + " (entry "
+                + to_string(at) + "): " + why + ". Unless operation " + to_string(operation)
+                + " is rolled back, it receives no further entries of this partition on this node; then remove the "
+                  "cause, and restart the node";
+  tell(replication_error{partition_, at, reason});
+  refused_import_ = {operation, why};
+  halt_machine(halt_cause::refused_import, std::move(reason));
+}
+
+/// With an index, the coordinator rolls the operation back.
+control_result partition_impl::import_refusal() const {
+  return {status::errored, outstanding_.front().index, known_leader(), refused_import_.reason};
+}
+
+/// Lets the state machine continue if the operation with the refused part is rolled back.
+void partition_impl::check_refused_import() {
+  auto operation = refused_import_.operation;
+  if (!lacks_import() || !operation || !delivery_.state().owner().has_ended(operation))
     return;
-  if (machine_is_gone)
-    return machine_ended({});
-  if (!failure.empty()) {
-    log_->error("partition {}: the state machine refused to move data (entry {}): {}", partition_.value(), at.value(),
-                failure);
-    tell(replication_error{partition_, at, failure});
-    delivery_.note_outcome(at, entry_outcome{status::errored, {}, {}, failure});
-  }
+  refused_import_.operation = {}; // the outcome is final
+  auto discards = [operation](const entry& waiting) {
+    auto change = waiting.kind == entry_kind::control ? decode_ownership_change(waiting.payload) : std::nullopt;
+    return change && change->step == ownership_step::discard && change->what.operation == operation;
+  };
+  if (!delivery_.has_waiting(discards))
+    return;
+  log_->info("partition {}: operation {} is rolled back; the state machine continues", partition_.value(),
+             operation.value());
+  halt_.reset();
   delivery_.answered();
-  after_delivery();
 }
 
 // -- exports ----------------------------------------------------------------------------------------------------------

@@ -215,10 +215,10 @@ void partition_impl::end_copies(status code, const std::string& reason) {
 
 // -- a restored log ---------------------------------------------------------------------------------------------------
 
-void partition_impl::deliver_restored(log_index at, restored_part part) {
+void partition_impl::deliver_restored(restored_part part) {
   if (import_part_ || import_.session() != 0) { // the leader's snapshot replaces the whole state
     restored_bytes_ = 0;
-    return on_step_done(at, {}, false);
+    return on_applied({});
   }
   if (part.offset == 0)
     restored_bytes_ = 0;
@@ -228,9 +228,7 @@ void partition_impl::deliver_restored(log_index at, restored_part part) {
   if (part.offset != restored_bytes_)
     return refuse_restored("a part is missing");
   restored_bytes_ += part.data.size();
-  auto answered = [this, at](const import_result& reply) {
-    reply.ok ? on_step_done(at, {}, false) : refuse_restored(reply.reason);
-  };
+  auto answered = [this](const import_result& reply) { reply.ok ? on_applied({}) : refuse_restored(reply.reason); };
   auto refused = [this](const caf::error& reason) { refuse_restored(text_of(reason)); };
   import_state next{partition_, restored_session, part.index, part.offset, std::move(part.data), part.last};
   ask<import_result>(parts_.machine.full, std::move(next), answered, refused);

@@ -43,7 +43,7 @@ void partition_impl::take_committed(std::vector<entry> committed) {
     ticket_clock().observe(next->time, at);
     weight += next->weight();
   }
-  if (halt_ && !core_.is_leader() && committed.back().kind == entry_kind::command)
+  if (halt_ && !core_.is_leader() && std::ranges::count(committed, entry_kind::command, &entry::kind) > 0)
     note_successor();
   compaction_.committed(committed.size(), weight);
   ahead_bytes_ = delivery_.waiting() > 0 ? ahead_bytes_ + weight : weight;
@@ -96,6 +96,7 @@ void partition_impl::push_committed() {
 
 void partition_impl::after_delivery() {
   check_skips();
+  check_refused_import();
   if (!works())
     return;
   settle_pending();
@@ -126,14 +127,14 @@ void partition_impl::after_delivery() {
 }
 
 void partition_impl::deliver_batch(delivery_batch batch) {
-  if (batch.entries.front().kind == entry_kind::control)
-    return deliver_step(batch.entries.front());
   outstanding_.clear();
   for (const auto& next : batch.entries)
     outstanding_.push_back({next.index, next.time});
   outstanding_type_ = batch.entries.front().type;
   outstanding_ticket_ = batch.entries.front().time;
   delivered_at_ = now();
+  if (batch.entries.front().kind == entry_kind::control)
+    return deliver_step(batch.entries.front());
   auto taken = [this](const applied& reply) { on_applied(reply); };
   auto refused = [this](const caf::error& reason) { on_apply_error(reason); };
   ask<applied>(parts_.machine.plain, apply_entries{partition_, std::move(batch.entries), batch.restore}, taken,

@@ -1,5 +1,5 @@
-// A state machine that stops because it has thrown at an entry. In partition 0, also one that does not answer, has
-// ended, or lacks entries.
+// A state machine that stops because it has thrown at an entry, or has refused moving data. In partition 0, also one that
+// does not answer, has ended, or lacks entries.
 //
 // The partition continues to vote, replicate and commit, so that its log can take the decision to skip the entry. It
 // refuses proposals and reads, and transfers leadership. Partition 0 does the same, but its leader still serves the map and the roster.
@@ -32,6 +32,8 @@ log_index partition_impl::settled() const noexcept {
 void partition_impl::halt_machine(halt_cause cause, std::string reason, log_index entry) {
   log_->error("{}", reason);
   halt_ = machine_halt{cause, std::move(reason), entry, outstanding_ticket_, now(), handover_pause_min};
+  if (cause == halt_cause::refused_import && core_.is_leader()) // a rollback follows, which a transfer would only delay
+    halt_->next_handover += parts_.options.proposal_timeout;
   if (given_part_ && cause == halt_cause::silent)
     on_import_result({false, halt_->reason});
   report();
@@ -69,21 +71,25 @@ std::string partition_impl::text_of(const caf::error& reason) const {
   return thrown ? "it has thrown: " + *thrown : cafx::describe(system(), reason);
 }
 
-void partition_impl::machine_answered() {
+bool partition_impl::machine_answered() {
   --open_questions_;
   machine_answered_at_ = now();
   if (!halt_ || halt_->cause != halt_cause::silent || !works() || delivery_.has_given_up())
-    return;
+    return false;
   log_->info("partition {}: the state machine answers again", partition_.value());
   halt_.reset();
+  return true;
 }
 
 /// Stops partition 0's state machine if it does not answer. Other partitions wait for theirs, but transfer leadership.
 void partition_impl::watch_machine() {
-  if (!partition_ && !halt_ && open_questions_ > 0 && now() - machine_answered_at_ >= parts_.options.proposal_timeout)
-    halt_machine(halt_cause::silent,
-                 "the state machine of partition 0 does not answer. Partition 0 continues without it");
-  if (!halt_ || !core_.is_leader() || now() < halt_->next_handover)
+  if (!partition_ && !halt_ && open_questions_ > 0 && now() - machine_answered_at_ >= parts_.options.proposal_timeout) {
+    constexpr auto reason = "the state machine of partition 0 does not answer. Partition 0 continues without it";
+    tell(replication_error{partition_, delivery_.handled() + 1, reason});
+    halt_machine(halt_cause::silent, reason);
+  }
+  // A leader that is not ready would refuse the transfer, and the pause would begin without an offer.
+  if (!halt_ || !core_.is_ready() || core_.is_handing_over() || now() < halt_->next_handover)
     return;
   halt_->next_handover = now() + halt_->handover_pause;
   halt_->handover_pause = std::min(2 * halt_->handover_pause, handover_pause_max);

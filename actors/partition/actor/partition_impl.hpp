@@ -61,6 +61,8 @@ private:
   caf::result<propose_result> on_decision(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision);
   caf::result<propose_result> on_checkpoint();
   void expire_tickets();
+  [[nodiscard]] bool is_overdue(const ticket_table::undecided& open);
+  void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
   pending_tickets list_tickets() const;
 
   std::optional<propose_result> answer_early(const propose& request) const;
@@ -216,15 +218,18 @@ private:
     static_assert(cafx::accepts<Machine, Question>);
     detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(question)),
                          [=, this](cafx::message_content* content, const caf::error& reason) mutable {
-                           machine_answered();
+                           auto is_back = machine_answered();
                            if (content != nullptr && content->match_elements<Answer>())
                              on_answer(content->get_as<Answer>(0));
                            else
                              on_error(content == nullptr ? reason : caf::make_error(caf::sec::unexpected_response));
+                           if (is_back) // entries have waited, whatever the question was
+                             after_delivery();
                          });
   }
 
-  void machine_answered();
+  /// True if the state machine had stopped because of its silence, and continues now.
+  [[nodiscard]] bool machine_answered();
   void deliver(std::vector<entry> committed);
   void take_committed(std::vector<entry> committed);
   void push_committed();
@@ -234,8 +239,6 @@ private:
   void after_delivery();
   void deliver_batch(delivery_batch batch);
   void deliver_step(const entry& step_entry);
-  /// The state machine has answered for a step; `failure` is empty on success.
-  void on_step_done(log_index at, const std::string& failure, bool machine_is_gone);
   void on_applied(const applied& reply);
   void on_stopped(const applied& reply);
   void note_refusals(const applied& reply);
@@ -246,7 +249,8 @@ private:
   // -- a state machine that stops ---------------------------------------------------------------------------------
 
   enum class halt_cause : std::uint8_t {
-    thrown,  ///< It has thrown at an entry.
+    thrown,         ///< It has thrown at an entry.
+    refused_import, ///< It has refused data that move here.
     silent,  ///< It does not answer, but may continue. This cause and the following ones occur in partition 0 only.
     ended,   ///< Its actor has ended.
     lacking, ///< It lacks entries that no log holds.
@@ -309,12 +313,26 @@ private:
     std::uint64_t session = 0;
   };
 
+  struct refused_import {
+    operation_id operation; ///< 0: it has ended.
+    std::string reason;
+  };
+
+  /// True while the state machine has stopped at a part that it has refused.
+  [[nodiscard]] bool lacks_import() const noexcept {
+    return halt_ && halt_->cause == halt_cause::refused_import;
+  }
+
   [[nodiscard]] const ownership& owner() const noexcept;
   void settle_pending();
   void publish_map();
   caf::result<control_result> on_control(const control_proposal& request);
   std::optional<control_result> refuse_control(const control_proposal& request);
   control_result control_result_of(const core_reply& reply);
+  void deliver_import(log_index at, ownership_change change);
+  void on_import_refused(operation_id operation, const std::string& why);
+  [[nodiscard]] control_result import_refusal() const;
+  void check_refused_import();
   caf::result<range_part> on_range_export(const range_export& request);
   void continue_range_exports();
   std::optional<range_part> begin_export(const waiting_export& waiting);
@@ -410,7 +428,7 @@ private:
   void serve_log_copies();
   bool is_for_copy(wal_read_done& found);
   void end_copies(status code, const std::string& reason);
-  void deliver_restored(log_index at, restored_part part);
+  void deliver_restored(restored_part part);
   void refuse_restored(const std::string& why);
 
   // -- compaction -------------------------------------------------------------------------------------------------
@@ -514,6 +532,7 @@ private:
   std::map<caf::actor_addr, hold_id> hold_owners_;
   hold_id last_hold_ = 0;
   std::optional<pending_ownership> pending_, next_pending_;
+  refused_import refused_import_; ///< Valid while `lacks_import`.
   std::vector<waiting_export> waiting_exports_;
   std::optional<running_export> range_export_;
   std::uint64_t last_range_session_ = 0;

@@ -115,6 +115,8 @@ caf::result<propose_result> partition_impl::on_decision(const hlc_timestamp& tic
     return not_proposed(std::move(*early));
   // The state here may be old. The decision is checked again when it is applied.
   const auto* open = delivery_.state().tickets().find_undecided(ticket);
+  if (open != nullptr && decision == verdict::commit && is_overdue(*open))
+    roll_back_overdue({ticket}); // the next tick would be too late. An earlier commit in the log still wins
   auto parts = open != nullptr && decision == verdict::commit ? open->entries.size() : 1;
   auto time = ticket_clock().issue(now());
   propose_input input;
@@ -153,19 +155,23 @@ propose_result partition_impl::not_proposed(propose_result result) {
 void partition_impl::expire_tickets() {
   if (!core_.is_ready() || expiring_)
     return;
-  auto now_logged = ticket_clock().milliseconds(now());
-  propose_input input;
-  for (const auto& [ticket, open] : delivery_.state().tickets().open()) {
-    if (open.decide_before == 0 || open.decide_before > now_logged || input.entries.size() == expired_tickets_max
-        || owner().is_fenced(open.key_hash))
-      continue;
-    input.entries.push_back({{}, entry_kind::decision, {}, encode(ticket_decision{ticket, verdict::rollback})});
-  }
-  if (input.entries.empty())
-    return;
+  std::vector<hlc_timestamp> tickets;
+  for (const auto& [ticket, open] : delivery_.state().tickets().open())
+    if (tickets.size() < expired_tickets_max && is_overdue(open) && !owner().is_fenced(open.key_hash))
+      tickets.push_back(ticket);
+  if (!tickets.empty())
+    roll_back_overdue(tickets);
+}
+
+bool partition_impl::is_overdue(const ticket_table::undecided& open) {
+  return open.decide_before != 0 && open.decide_before <= ticket_clock().milliseconds(now());
+}
+
+void partition_impl::roll_back_overdue(const std::vector<hlc_timestamp>& tickets) {
   auto time = ticket_clock().issue(now());
-  for (auto& decision : input.entries)
-    decision.time = time;
+  propose_input input;
+  for (const auto& ticket : tickets)
+    input.entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, verdict::rollback})});
   log_->info("partition {}: {} manual proposals were not decided in time and are rolled back", partition_.value(),
              input.entries.size());
   expiring_ = true;

@@ -120,7 +120,7 @@ partition_load partition_impl::describe_load() {
   load.commit_wait_p50 = std::chrono::duration_cast<microseconds>(rates.wait_p50);
   load.commit_wait_p99 = std::chrono::duration_cast<microseconds>(rates.wait_p99);
   load.disk_stalled = disk_.stalled();
-  load.machine_stalled = machine_.hangs();
+  load.machine_stalled = machine_.hangs() || (halt_ && halt_->cause == halt_cause::silent);
   return load;
 }
 

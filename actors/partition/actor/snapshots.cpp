@@ -71,7 +71,7 @@ void partition_impl::machine_lacks() {
     halt_cause::lacking,
     "the state machine of this node lacks compacted entries of partition 0, and no member could export them. It "
     "receives no further entries of partition 0; use other partitions for the application's data, or a "
-    "full_state_machine on all nodes");
+    "full_state_machine on all nodes. When the members export, start this node again with empty directories");
 }
 
 // -- export -------------------------------------------------------------------------------------------------------
