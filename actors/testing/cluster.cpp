@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 
@@ -27,7 +29,7 @@ KOMMANDER_LOCAL_MESSAGE(20'440, kommander::testing::client_task)
 
 namespace kommander::testing {
 
-/// Entries that a state machine has received since the start of its node.
+/// Entries that a state machine has applied or refused since the start of its node.
 struct cluster::delivered {
   struct line {
     log_index index;
@@ -52,7 +54,7 @@ struct cluster::delivered {
     return result;
   }
 
-  void add(partition_id partition, const std::vector<entry>& entries) {
+  void add(partition_id partition, std::span<const entry> entries) {
     for (const auto& each : entries)
       lines[partition].push_back({each.index, each.type, each.payload});
   }
@@ -69,9 +71,10 @@ struct cluster::delivered {
 struct cluster::slot {
   wal_factory log;
   raft_actor handle;
-  bool joins = false;      ///< True if the node is not one of the initial members.
-  std::uint32_t disks = 0; ///< Number of earlier disks.
-  bool was_member = false; ///< True if a roster had the node with its present disk.
+  std::shared_ptr<bool> runs = std::make_shared<bool>(false); ///< False also if a request has stopped the node.
+  bool joins = false;                                         ///< True if the node is not one of the initial members.
+  std::uint32_t disks = 0;                                    ///< Number of earlier disks.
+  bool was_member = false;                                    ///< True if a roster had the node with its present disk.
   std::shared_ptr<delivered> lines = std::make_shared<delivered>();
 };
 
@@ -86,14 +89,6 @@ caf::behavior client(caf::event_based_actor* self) {
 
 // -- recorder: stands between a node and the application's state machine, and records the entries ------------------
 
-template <class Entries, class Self, class Lines, class Machine>
-auto entries_to(Self* self, std::shared_ptr<Lines> to, Machine inner) {
-  return [=](Entries& message) {
-    to->add(message.partition, message.entries);
-    return self->delegate(inner, std::move(message));
-  };
-}
-
 template <class Message, class Self, class Machine>
 auto passed_to(Self* self, Machine inner) {
   return [=](const Message& message) { return self->delegate(inner, message); };
@@ -104,7 +99,7 @@ auto told_to(Self* self, Machine inner) {
   return [=](const Message& message) { self->send(inner, message); };
 }
 
-/// Calls `seen` with each request and its reply.
+/// Calls `seen` with each request and its reply. An error is an empty reply, unless the state machine has thrown.
 template <class Message, class Reply, class Self, class Machine, class Seen>
 auto watched_by(Self* self, Machine inner, Seen seen) {
   return [=](const Message& message) {
@@ -115,7 +110,11 @@ auto watched_by(Self* self, Machine inner, Seen seen) {
           seen(message, reply);
           promise.deliver(reply);
         },
-        [=](caf::error& why) mutable { promise.deliver(std::move(why)); });
+        [=](caf::error& why) mutable {
+          if (!cafx::thrown_text(why))
+            seen(message, Reply{});
+          promise.deliver(std::move(why));
+        });
     return promise;
   };
 }
@@ -126,6 +125,10 @@ typename Machine::behavior_type recorder(typename Machine::pointer self, std::sh
                                          const Machine& inner) {
   cafx::use_library_handlers(self);
   self->link_to(inner);
+  auto applies = [=](const apply_entries& message, const applied& reply) {
+    auto rest = std::min(reply.stop ? reply.stop->rest.size() : 0, message.entries.size());
+    to->add(message.partition, std::span{message.entries}.first(message.entries.size() - rest));
+  };
   auto starts = [=](const get_durable_index& query, const durable_state& state) {
     to->begin(query.partition, state.index);
   };
@@ -134,16 +137,16 @@ typename Machine::behavior_type recorder(typename Machine::pointer self, std::sh
       to->begin(part.partition, part.index);
   };
   if constexpr (std::is_same_v<Machine, state_machine>)
-    return {entries_to<apply_entries>(self, to, inner)};
+    return {watched_by<apply_entries, applied>(self, inner, applies)};
   else if constexpr (std::is_same_v<Machine, full_state_machine>)
-    return {entries_to<apply_entries>(self, to, inner),
+    return {watched_by<apply_entries, applied>(self, inner, applies),
             watched_by<get_durable_index, durable_state>(self, inner, starts),
             passed_to<export_state>(self, inner),
             told_to<end_export>(self, inner),
             watched_by<import_state, import_result>(self, inner, imports),
             told_to<abort_import>(self, inner)};
   else
-    return {entries_to<apply_entries>(self, to, inner),
+    return {watched_by<apply_entries, applied>(self, inner, applies),
             watched_by<get_durable_index, durable_state>(self, inner, starts),
             passed_to<export_state>(self, inner),
             told_to<end_export>(self, inner),
@@ -157,6 +160,8 @@ typename Machine::behavior_type recorder(typename Machine::pointer self, std::sh
 template <class Lines>
 machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, const machine_handle& inner) {
   machine_handle result;
+  if (!inner.plain)
+    return result; // `spawn_raft` reports this
   if (inner.divisible)
     result = system.spawn(recorder<divisible_state_machine, Lines>, std::move(to), inner.divisible);
   else if (inner.full)
@@ -166,6 +171,11 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, cons
   result.queries = inner.queries;
   result.drops = inner.drops;
   return result;
+}
+
+void require_down(const cluster& nodes, std::size_t number) {
+  if (nodes.is_up(number))
+    throw cluster_failure{"node " + std::to_string(number) + " runs: stop or crash it first"};
 }
 
 caf::actor_system_config& prepare(caf::actor_system_config& config, const cluster_options& options) {
@@ -220,6 +230,11 @@ cluster::slot& cluster::slot_of(std::size_t number) {
   return const_cast<slot&>(std::as_const(*this).slot_of(number));
 }
 
+node_id cluster::id_of(std::size_t number) const {
+  std::ignore = slot_of(number); // throws for an unknown number
+  return node_id{number};
+}
+
 raft_config cluster::config_of(node_number number) const {
   raft_config config;
   config.node_name = "n" + std::to_string(number);
@@ -261,12 +276,18 @@ raft_parts cluster::parts_of(node_number number) const {
 
 result<raft_actor> cluster::start(node_number number) {
   auto& own = slot_of(number);
-  require(!own.handle, "node " + std::to_string(number) + " does not run");
+  require_down(*this, number);
   own.lines = std::make_shared<delivered>();
   auto machine = record(*system, own.lines, machines_(*system, number));
   auto started = spawn_raft(*system, config_of(number), parts_of(number), machine);
-  if (started)
-    own.handle = *started;
+  if (!started)
+    return started;
+  own.handle = *started;
+  own.runs = std::make_shared<bool>(true);
+  own.handle->attach_functor([runs = own.runs, recording = machine.plain.address()] {
+    *runs = false;
+    caf::anon_send_exit(recording, caf::exit_reason::unreachable); // it may wait for a state machine that hangs
+  });
   return started;
 }
 
@@ -300,7 +321,8 @@ std::size_t cluster::add_node() {
 }
 
 operation_result cluster::stop(node_number number) {
-  require(is_up(number), "node " + std::to_string(number) + " runs");
+  if (!is_up(number))
+    throw cluster_failure{"node " + std::to_string(number) + " does not run, so it cannot stop"};
   auto answer = await(ask<operation_result>(node(number), kommander::stop{}));
   slot_of(number).handle = raft_actor{};
   return answer;
@@ -312,7 +334,7 @@ void cluster::crash(node_number number) {
 }
 
 bool cluster::is_up(node_number number) const {
-  return static_cast<bool>(slot_of(number).handle);
+  return slot_of(number).handle && *slot_of(number).runs;
 }
 
 std::vector<std::size_t> cluster::up() const {
@@ -324,7 +346,7 @@ std::vector<std::size_t> cluster::up() const {
 }
 
 raft_actor cluster::node(node_number number) const {
-  return slot_of(number).handle;
+  return is_up(number) ? slot_of(number).handle : raft_actor{};
 }
 
 void cluster::set_log(node_number number, wal_factory log) {
@@ -332,7 +354,7 @@ void cluster::set_log(node_number number, wal_factory log) {
 }
 
 void cluster::replace_disk(node_number number, wal_factory log) {
-  require(!is_up(number), "node " + std::to_string(number) + " does not run");
+  require_down(*this, number);
   auto& own = slot_of(number);
   own.log = std::move(log);
   own.joins = true;
@@ -393,8 +415,12 @@ std::size_t cluster::leader_of(partition_id partition) {
     }
     scheduler.run_for(pause);
   }
-  throw cluster_failure{"partition " + to_string(partition) + " has had no leader for a minute; it needs "
-                        + std::to_string(replicas_of(partition) / 2 + 1) + " of "
+  auto problem = "partition " + to_string(partition) + " has had no leader for a minute; ";
+  for (auto i : hosts_of(partition))
+    if (auto known = await(ask<partition_status>(node(i), get_partition_status{partition}));
+        known.code == status::success && !known.failure.empty())
+      throw cluster_failure{problem + "on node " + std::to_string(i) + ", " + known.failure};
+  throw cluster_failure{problem + "it needs " + std::to_string(replicas_of(partition) / 2 + 1) + " of "
                         + std::to_string(replicas_of(partition))
                         + " voters, and the nodes that are up are: " + numbers_up()};
 }
@@ -407,7 +433,8 @@ void cluster::propose_surely(partition_id partition, const std::string& type, co
       return;
     if (tries == tries_max || answer.code == status::invalid_argument || answer.code == status::payload_too_large)
       throw cluster_failure{"\"" + payload + "\" was not acknowledged in " + std::to_string(tries)
-                            + " tries; the last answer was " + std::string{to_string(answer.code)}};
+                            + " tries; the last answer was " + std::string{to_string(answer.code)} + ": "
+                            + answer.reason};
     scheduler.run_for(pause);
   }
 }

@@ -39,7 +39,7 @@ struct started_cluster : testing::cluster {
 
   /// Returns the text of the exception that `f` throws.
   template <class F>
-  std::string failure_of(F f) {
+  static std::string failure_of(F f) {
     try {
       f();
     } catch (const testing::cluster_failure& x) {
@@ -103,7 +103,7 @@ CAF_TEST(a node with an empty disk joins again and gets all entries) {
   CAF_CHECK(joined.code == status::success);
   x.propose_surely(data, "test", "second");
   x.check_replicas();
-  CAF_CHECK(contains(x.failure_of([&] { x.replace_disk(2); }), "node 2 does not run"));
+  CAF_CHECK(contains(x.failure_of([&] { x.replace_disk(2); }), "node 2 runs: stop or crash it"));
 }
 
 CAF_TEST(a proposal is retried while the queue is full) {
@@ -133,13 +133,47 @@ CAF_TEST(a request is awaited for longer than its own time limit) {
   CAF_CHECK_NOT_EQUAL(joined.reason, "");
 }
 
+CAF_TEST(a node that a request has stopped is down and starts again) {
+  started_cluster x{3};
+  CAF_CHECK(contains(x.failure_of([&] { (void)x.start(1); }), "node 1 runs"));
+  CAF_REQUIRE(x.call(1, stop{}).ok());
+  CAF_CHECK(!x.is_up(1));
+  x.start_all();
+  x.check_replicas();
+  CAF_CHECK(contains(x.failure_of([&] { x.isolate(9); }), "there is no node 9"));
+}
+
+CAF_TEST(a node without a state machine does not start) {
+  testing::cluster nodes{[](caf::actor_system&, std::size_t) { return machine_handle{}; }};
+  CAF_CHECK(!nodes.start(1).ok());
+}
+
+CAF_TEST(a partition with state machines that have thrown is named and its replicas are equal after the removal) {
+  auto apply = [](const entry& next) {
+    if (next.payload.view() == "poison")
+      throw std::runtime_error{"cannot parse this"};
+  };
+  testing::cluster nodes{[=](caf::actor_system& system, std::size_t) {
+    return system.spawn([=]() -> state_machine::behavior_type {
+      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+    });
+  }};
+  nodes.start_all();
+  propose three{data, "test", {bytes::copy("a"), bytes::copy("poison"), bytes::copy("b")}};
+  auto ticket = nodes.await(nodes.ask<propose_result>(nodes.node(1), three)).ticket;
+  CAF_CHECK(contains(started_cluster::failure_of([&] { nodes.leader_of(data); }), "cannot parse this"));
+  CAF_REQUIRE(nodes.call(1, rollback_proposal{data, ticket}).ok());
+  nodes.propose_surely(data, "test", "after");
+  nodes.check_replicas();
+}
+
 CAF_TEST(a timeout names the missing condition) {
   started_cluster x{3};
   x.crash(1);
   x.crash(2);
   CAF_CHECK(
     contains(x.failure_of([&] { x.leader_of(data); }), "needs 2 of 3 voters, and the nodes that are up are: 3"));
-  CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 runs"));
+  CAF_CHECK(contains(x.failure_of([&] { x.stop(1); }), "node 1 does not run"));
   CAF_CHECK(contains(x.failure_of([&] { x.stop(0); }), "there is no node 0; the nodes are 1 to 3"));
   auto asked = x.ask<leader_result>(x.node(1), get_leader{data});
   CAF_CHECK(contains(x.failure_of([&] { x.await(asked); }), "does not run"));

@@ -76,7 +76,7 @@ private:
 };
 
 /// Nodes have the numbers 1, 2, …, and applications see node `n` with the id `node_id{n}`. Unknown numbers throw
-/// `std::out_of_range`.
+/// `cluster_failure`.
 ///
 /// Virtual time advances while a function waits. Before the cluster is destroyed, the test must end its own actors in
 /// `system` and release its handles to nodes: the actor system waits for them.
@@ -128,15 +128,15 @@ public:
   // `network` has more faults. It knows node `n` as `node_id{n}`.
 
   void cut(node_number from, node_number to) { ///< Cuts the direction from one node to another.
-    network->cut(node_id{from}, node_id{to});
+    network->cut(id_of(from), id_of(to));
   }
 
   void isolate(node_number number) { ///< Cuts both directions between a node and all others.
-    network->isolate(node_id{number});
+    network->isolate(id_of(number));
   }
 
   void silence(node_number number) { ///< Cuts everything that a node sends.
-    network->silence(node_id{number});
+    network->silence(id_of(number));
   }
 
   /// Loses all messages of these kinds, until the next call: `lose<vote_request, heartbeat>()`. `lose<>()` loses none.
@@ -221,7 +221,7 @@ public:
 
   // -- checks -------------------------------------------------------------------------------------------------------
 
-  /// Waits until all running members have applied the same entries. Throws unless their state machines received the
+  /// Waits until all running members have applied the same entries. Throws unless their state machines applied the
   /// same entries in the same order, each once, including every acknowledged one, in all partitions. For a
   /// `full_state_machine`, the check begins after its state at the start or at its last import.
   virtual void check_replicas();
@@ -251,6 +251,7 @@ private:
 
   [[nodiscard]] const slot& slot_of(std::size_t number) const;
   [[nodiscard]] slot& slot_of(std::size_t number);
+  [[nodiscard]] node_id id_of(std::size_t number) const;
   void send_later(caf::strong_actor_ptr receiver, caf::message request, cafx::answer_handler answered);
   void read_map();
   [[nodiscard]] bool has_left(std::size_t number) const;
