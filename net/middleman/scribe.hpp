@@ -149,8 +149,7 @@ private:
   bool launched_ = false;
   bool expects_payload_ = false;
   std::atomic<bool> cut_{false};
-  std::atomic<bool> is_late_{
-    false}; ///< True if this side has closed the connection, because the handshake took too long.
+  std::atomic<bool> is_late_{false}; ///< True if the handshake has timed out.
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;
   clock::time_point broker_heard_ = born_;

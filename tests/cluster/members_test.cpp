@@ -124,6 +124,16 @@ CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
   x.end_writers();
 }
 
+CAF_TEST(a leave that has begun and does not end in time is withdrawn) {
+  keyed_cluster x{{.seed = 3}};
+  CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
+  x.nodes->lose<append_request>(); // the voters answer, but nothing is committed
+  CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::proposal_timeout);
+  x.nodes->lose<>();
+  x.nodes->scheduler.run_for(30s);
+  CAF_CHECK(x.wait_for_voters({1, 2, 3}));
+}
+
 CAF_TEST(a leave goes on while any of its requests waits) {
   keyed_cluster x{{.seed = 4, .nodes = 3}};
   x.begin_writer("a");

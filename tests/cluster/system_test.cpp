@@ -156,26 +156,26 @@ CAF_TEST(the map changes while the state machine does not answer for partition 0
 }
 
 CAF_TEST(a state machine gets the waiting entries of partition 0 when its slow export has ended) {
-  auto disks = std::vector{std::make_shared<vault_disk>(), std::make_shared<vault_disk>()};
-  auto watch = std::make_shared<vault_watch>();
-  auto options = often_compacted();
-  options.nodes = 1;
-  testing::cluster nodes{
-    [&](auto& system, std::size_t number) { return spawn_vault(system, disks[number - 1], watch); }, options};
+  std::map<std::size_t, std::shared_ptr<vault_watch>> watches;
+  auto make = [&](caf::actor_system& system, std::size_t number) {
+    return spawn_vault(system, std::make_shared<vault_disk>(), watches[number] = std::make_shared<vault_watch>());
+  };
+  testing::cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, zero);
-  watch->export_time = 20s;
+  auto slow = nodes.leader_of(zero);
+  watches[slow]->export_time = 20s;
   auto errors = std::make_shared<std::size_t>(0);
-  auto listener = subscribe_to<replication_error>(nodes.node(1), [errors](const auto&) { ++*errors; });
+  auto listener = subscribe_to<replication_error>(nodes.node(slow), [errors](const auto&) { ++*errors; });
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
-  nodes.wait_until([&] { return status_of(nodes, 1, zero).load.machine_stalled && *errors > 0; },
+  nodes.wait_until([&] { return status_of(nodes, slow, zero).load.machine_stalled && *errors > 0; },
                    "the hang is reported");
-  watch->export_time = 0s;
   CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
-  nodes.wait_until([&] { return status_of(nodes, 1, zero).failure.empty(); }, "the state machine answers again");
-  auto present = status_of(nodes, 1, zero);
-  CAF_CHECK_EQUAL(present.applied, present.commit);
+  nodes.propose_surely(zero, "put", "waits"); // at the next leader
+  CAF_REQUIRE(status_of(nodes, slow, zero).load.machine_stalled);
+  nodes.wait_until([&] { return status_of(nodes, slow, zero).failure.empty(); }, "the state machine answers again");
+  nodes.check_replicas();
 }
 
 CAF_TEST(the map changes although the state machines have ended) {
