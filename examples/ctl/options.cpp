@@ -91,10 +91,14 @@ void declare_connection(CLI::App& app, raw_options& raw, options& out) {
     ->group(group)
     ->option_text("FILE");
   app.add_option("--pinned-certificate", security.pinned_certificates, "SHA-256 of a node's certificate, repeatable")
+    ->delimiter(',')
     ->allow_extra_args(false)
+    ->envname("KOMMANDER_PINNED_CERTIFICATE")
     ->group(group)
     ->option_text("HEX");
   app.add_option("--require-tls", security.require_tls, "true or false (default: TLS beyond this machine)")
+    ->check(CLI::IsMember({"true", "false"}))
+    ->envname("KOMMANDER_REQUIRE_TLS")
     ->group(group)
     ->option_text("BOOL");
 }

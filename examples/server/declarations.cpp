@@ -184,9 +184,13 @@ void declare_setting(CLI::App& app, const char* option, const kommander::setting
                      kommander::raft_config& raft) {
   std::string text{setting.text};
   const auto& limits = setting.limits;
+  auto true_or_false = CLI::IsMember({"true", "false"}); // CLI11 itself would read 2 as true, and -1 as false
   auto declare_member = [&]<class T>(T* to) {
     if constexpr (std::is_same_v<T, bool>) {
-      app.add_flag(option, *to, text + (*to ? " Default: true. " + std::string{option} + "=false changes it." : ""));
+      app.add_flag(option, *to, text + (*to ? " Default: true. " + std::string{option} + "=false changes it." : ""))
+        ->check(true_or_false);
+    } else if constexpr (std::is_same_v<T, std::optional<bool>>) {
+      app.add_option(option, *to, text)->check(true_or_false);
     } else if constexpr (std::is_same_v<T, std::chrono::milliseconds>) {
       app
         .add_option_function<std::uint64_t>(

@@ -1,6 +1,7 @@
 #include "declarations.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <fstream>
 #include <string_view>
 
@@ -116,6 +117,13 @@ void apply_settings(const CLI::App& app, kommander::raft_config& raft) {
     raft.ping_timeout = std::min(raft.ping_timeout, raft.ping_interval / 2);
 }
 
+/// Returns the same path for all spellings of a folder, which need not exist.
+std::filesystem::path resolved_folder(const std::filesystem::path& folder) {
+  std::error_code error;
+  auto resolved = std::filesystem::weakly_canonical(std::filesystem::absolute(folder, error), error);
+  return (error ? folder : resolved) / "";
+}
+
 void check(const options& out) {
   const auto& host = out.raft.host;
   const auto& security = out.raft.security;
@@ -130,6 +138,8 @@ void check(const options& out) {
     refuse(valid.error().message);
   if (out.wal_adapter != "memory" && out.wal_path.empty())
     refuse("--wal-path is missing: name a folder for the log");
+  if (!out.kv_path.empty() && !out.wal_path.empty() && resolved_folder(out.kv_path) == resolved_folder(out.wal_path))
+    refuse("--kv-path and --wal-path name the same folder, " + out.wal_path + ": give each its own");
 }
 
 } // namespace

@@ -1,6 +1,7 @@
 #include "net/security/factory.hpp"
 
 #include "net/log.hpp"
+#include "net/security/certificate.hpp"
 #include "net/security/secrets.hpp"
 #include "net/security/tls_factory.hpp"
 
@@ -73,6 +74,9 @@ result<done> add_tls(const security_config& config, const channel_place& place, 
 }
 
 result<protection> protect(const security_config& config, const channel_place& place) {
+  for (const auto& text : config.pinned_certificates) // also if this connection has no TLS
+    if (auto pin = parse_pin(text); !pin)
+      return pin.error();
   protection out;
   if (needs_tls(config, place))
     if (auto good = add_tls(config, place, out); !good)

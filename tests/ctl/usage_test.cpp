@@ -62,6 +62,16 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
   CAF_CHECK(run({"inspect", "--wal-path", "x", "--members", "n1"}).says("name@host:port"));
 }
 
+CAF_TEST(wrong values in the variables for TLS are refused) {
+  auto with = [](const std::string& variable) {
+    return run_program(scratch_folder{}, {"/usr/bin/env", variable, ctl_path(), "status"});
+  };
+  auto tls = with("KOMMANDER_REQUIRE_TLS=flase");
+  CAF_CHECK(tls.end == (ending{2, 0}) && tls.says("flase not in {true,false}"));
+  auto pin = with("KOMMANDER_PINNED_CERTIFICATE=zz");
+  CAF_CHECK(pin.end == (ending{2, 0}) && pin.says("\"zz\" is no SHA-256"));
+}
+
 CAF_TEST(the help groups the commands and has examples) {
   auto help = run({"--help"});
   CAF_CHECK(help.end == ending{});

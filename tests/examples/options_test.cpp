@@ -185,6 +185,7 @@ CAF_TEST(the command line selects the state machine) {
   CAF_CHECK(accepted({"--wal-adapter", "memory"}).kv_path.empty());
   CAF_CHECK_EQUAL(accepted({"--wal-adapter", "memory", "--kv-path", "store"}).kv_path, "store");
   refused({"--wal-adapter", "memory", "--kv-path", "store", "--digest-file", "x"}, {"--kv-path", "--digest-file"});
+  refused({"--wal-path", "data", "--kv-path", "./data/"}, {"--kv-path", "--wal-path", "same folder"});
 }
 
 CAF_TEST(members have host names) {
@@ -252,6 +253,16 @@ CAF_TEST(bad settings and unknown options are refused) {
   refused({"--wal-adapter", "memory", "--end-election-timeout", "0"}, {"--end-election-timeout"});
   refused({"--wal-adapter", "memory", "--log-level", "loud"}, {"log_level", "loud"});
   refused({"--no-such-option"}, {"--no-such-option", "--help"});
+}
+
+CAF_TEST(a switch is true or false and nothing else) {
+  CAF_CHECK(!accepted({"--wal-adapter", "memory", "--enable-pre-vote=false"}).raft.enable_pre_vote);
+  for (const std::string name : {"enable-pre-vote", "allow-unauthenticated-cluster", "require-tls"})
+    for (const std::string value : {"2", "-1", "flase"}) {
+      refused({"--wal-adapter", "memory", "--" + name + "=" + value}, {name, value, "true,false"});
+      options_file file{"wal-adapter = memory\n" + name + " = " + value + "\n"};
+      refused({"--config", file.path()}, {name, value, "true,false"});
+    }
 }
 
 CAF_TEST(help is no failure and groups the options) {

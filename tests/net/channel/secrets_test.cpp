@@ -168,6 +168,12 @@ CAF_TEST(a port beyond loopback needs authentication or an explicit setting) {
   CAF_CHECK_EQUAL(made->warnings.size(), 1u);
 }
 
+CAF_TEST(an invalid pin is refused without TLS as well) {
+  auto x = with(enough);
+  x.pinned_certificates = {"zz"};
+  CAF_CHECK_EQUAL(refusal(x, "127.0.0.1"), "pinned_certificates: \"zz\" is no SHA-256: set 64 hexadecimal digits");
+}
+
 CAF_TEST(a secret without TLS needs loopback or an explicit setting) {
   auto made = make_channel_factory(with(enough), {channel_purpose::nodes, node_id{1}, "test", {"127.0.0.1", 4001}});
   CAF_REQUIRE(made.ok());
