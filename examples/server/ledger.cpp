@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <set>
 #include <sstream>
 #include <stdexcept>
 #include <utility>
@@ -155,12 +156,12 @@ private:
   bool write(partition_id partition, account& from) {
     auto path = std::filesystem::path{apply_log} / ("partition-" + to_string(partition) + ".log");
     if (auto error = from.lines.empty() ? 0 : append(path, !from.has_file, from.lines); error != 0) {
-      if (!std::exchange(is_held_up_, true))
+      if (held_up_.insert(partition).second && held_up_.size() == 1)
         spdlog::error("{} cannot be written: {}. Entries wait until the files can be written", path.string(),
                       std::strerror(error));
       return false;
     }
-    if (!from.lines.empty() && std::exchange(is_held_up_, false))
+    if (held_up_.erase(partition) > 0 && held_up_.empty())
       spdlog::info("{} can be written again", path.string());
     from.has_file = from.has_file || !from.lines.empty();
     from.lines.clear();
@@ -169,8 +170,8 @@ private:
   }
 
   std::map<partition_id, account> accounts_;
-  bool is_held_up_ = false;  ///< True after a failed write, which was logged.
-  bool tries_again_ = false; ///< True while a `write_again` is in flight.
+  std::set<partition_id> held_up_; ///< Partitions with a failed write. The log names the first and the last one.
+  bool tries_again_ = false;       ///< True while a `write_again` is in flight.
 };
 
 ledger_actor::behavior_type ledger(ledger_actor::stateful_pointer<ledger_state> self, std::string apply_log) {

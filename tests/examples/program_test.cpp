@@ -356,6 +356,21 @@ CAF_TEST(a server with few file descriptors runs many partitions) {
   CAF_CHECK_EQUAL(server.wait(), 0);
 }
 
+CAF_TEST(an apply log that cannot be written is logged once while other partitions continue) {
+  scratch dir;
+  auto port = std::to_string(free_port());
+  fs::create_directories(dir.path("applied/partition-1.log"));
+  program server{server_words(dir, port, {"--initial-cluster-partitions", "2"})};
+  server.read_until("n1 is up");
+  program waiting{{"kommanderctl", "--node", "127.0.0.1:" + port, "propose", "1", "Said", "one"}};
+  server.read_until("partition-1.log cannot be written");
+  program other{{"kommanderctl", "--node", "127.0.0.1:" + port, "propose", "2", "Said", "two"}};
+  other.rest();
+  CAF_CHECK_EQUAL(other.wait(), 0);
+  server.send(SIGTERM);
+  CAF_CHECK_EQUAL(server.rest().find("be written"), std::string::npos);
+}
+
 CAF_TEST(entries wait for an apply log that cannot be written and none is lost) {
   scratch dir;
   auto port = std::to_string(free_port());
