@@ -13,6 +13,12 @@ function(kommander_example name)
   kommander_compile_together(${name} MOST 20)
 endfunction()
 
+# First, because it takes longest: the other programs then compile beside it.
+kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
+                  ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
+                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
+                  LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
+
 kommander_example(hello hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
@@ -34,7 +40,3 @@ if(systemd_INCLUDE_DIR AND systemd_LIBRARY)
   target_include_directories(kommander-server SYSTEM PRIVATE "${systemd_INCLUDE_DIR}")
   target_link_libraries(kommander-server PRIVATE "${systemd_LIBRARY}")
 endif()
-kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
-                  ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
-                  LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
