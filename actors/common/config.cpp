@@ -97,6 +97,9 @@ constexpr setting_info table[] = {
   {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions with moving replicas at a time."},
   {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
   {MEMBER(join_timeout), timespan, "Time after which `join` is answered with the reason why the node is no voter yet."},
+  {MEMBER(operation_timeout), timespan,
+   "Time for a split or merge to copy its data, before it is rolled back. Moving keys take no writes meanwhile. The "
+   "value of partition 0's leader applies."},
   {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
   {MEMBER(proposal_queue_entries_max), counted,
    "Maximum uncommitted entries per partition. Further proposals get `proposal_queue_full`."},
@@ -143,7 +146,10 @@ constexpr setting_info table[] = {
   {MEMBER(compact_every_bytes), positive, "Committed bytes between two compactions. The first limit reached applies."},
   {MEMBER(max_entries_per_compaction), counted, "Maximum entries that one step of a compaction removes."},
   {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a leader sends at a time, per partition."},
-  {MEMBER(snapshot_chunk_bytes), {1, message_bytes_max}, "Maximum bytes of a snapshot in one message."},
+  {MEMBER(snapshot_chunk_bytes),
+   {1, message_bytes_max},
+   "Maximum bytes of a snapshot in one message. Also limits the parts of a split or merge, which have at most 512 "
+   "KiB."},
   {MEMBER(snapshot_bytes_max), positive, "Maximum bytes of a snapshot. The receiver refuses larger ones."},
   {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
   {MEMBER(security.mode), {0, 0, auth_modes}, "Authentication of nodes and clients."},

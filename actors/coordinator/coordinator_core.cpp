@@ -21,6 +21,15 @@ std::string text_of(status code, const std::string& reason) {
   return reason.empty() ? std::string{to_string(code)} : reason;
 }
 
+/// `copied`: bytes that the target has imported.
+std::string remedy_for_timeout(const operation_info& operation, std::uint64_t copied) {
+  if (operation.kind == operation_kind::remove)
+    return ". If a majority of the partition's disks is lost for good, remove it by force";
+  if (copied > 0)
+    return ". It has copied " + std::to_string(copied) + " bytes. If it needs more time, raise operation_timeout";
+  return {};
+}
+
 bool can_roll_back(operation_phase phase) {
   return phase == operation_phase::fencing || phase == operation_phase::copying;
 }
@@ -136,9 +145,7 @@ void coordinator_core::drive(const operation_info& operation, operation_progress
     if (progress.roll_back.empty() && now_ - *progress.since >= options_.operation_timeout)
       give_up(progress, "the operation did not end in time"
                           + (progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble)
-                          + (operation.kind == operation_kind::remove
-                               ? ". If a majority of the partition's disks is lost for good, remove it by force"
-                               : ""));
+                          + remedy_for_timeout(operation, progress.data.offset));
     if (!progress.roll_back.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }

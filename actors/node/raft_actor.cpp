@@ -289,6 +289,8 @@ void node_impl::start_coordinator() {
   parts.options.cluster = parts_.identity->card().cluster;
   parts.options.initial_partitions = config.initial_partitions;
   parts.options.replication_factor = config.replication_factor;
+  parts.options.operation_timeout = config.operation_timeout;
+  parts.options.part_bytes = std::min<std::uint64_t>(parts.options.part_bytes, config.snapshot_chunk_bytes);
   for (const auto& member : parts_.first_members) {
     auto& initial = parts.options.initial_members.emplace_back();
     initial.id = member.id;

@@ -97,6 +97,7 @@ struct raft_config {
   // Proposals
   std::chrono::milliseconds proposal_timeout{10'000};
   std::chrono::milliseconds join_timeout{60'000};
+  std::chrono::milliseconds operation_timeout{60'000};
   std::size_t payload_bytes_max = std::size_t{4} << 20;
   std::size_t proposal_queue_entries_max = 2048;
   std::size_t proposal_queue_bytes_max = std::size_t{16} << 20;

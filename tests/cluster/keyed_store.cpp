@@ -46,13 +46,14 @@ keyed_disk::content content_of(const std::string& lines) {
   return result;
 }
 
-/// Parts end after a line, so that each can be read alone.
+/// Parts end after a line, so that each can be read alone. A longer line than `bytes_max` is a part of its own.
 state_chunk part_of(const std::string& text, const bytes& cursor, std::size_t bytes_max) {
   auto from = cursor.empty() ? 0 : std::stoul(std::string{cursor.view()});
   auto to = std::min(text.size(), from + bytes_max);
-  if (to < text.size())
-    if (auto cut = text.rfind('\n', to - 1); cut != std::string::npos && cut >= from)
-      to = cut + 1;
+  if (to < text.size()) {
+    auto cut = text.rfind('\n', to - 1);
+    to = (cut != std::string::npos && cut >= from ? cut : text.find('\n', to)) + 1;
+  }
   return {bytes::copy(text.substr(from, to - from)), bytes::copy(std::to_string(to)), to == text.size()};
 }
 

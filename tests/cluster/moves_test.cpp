@@ -224,6 +224,23 @@ CAF_TEST(an operation is cancelled before the point of no return and leaves noth
   x.check();
 }
 
+CAF_TEST(a copy may take as long as the setting allows) {
+  for (auto limit : {2s, 600s}) {
+    auto adjust = [limit](raft_config& config) {
+      small_parts(config);
+      config.operation_timeout = limit;
+    };
+    keyed_cluster x{{.seed = 19, .partitions = 1, .adjust = adjust}};
+    put_many(x, 400);
+    x.nodes->network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
+    auto ended = x.change_and_await(split_partition(p1));
+    CAF_MESSAGE(ended.reason);
+    CAF_CHECK_EQUAL(ended.code, limit == 2s ? status::errored : status::success);
+    CAF_CHECK_EQUAL(ended.reason.ends_with("If it needs more time, raise operation_timeout"), limit == 2s);
+    x.check();
+  }
+}
+
 CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged) {
   for (auto refuse_export : {true, false}) {
     keyed_cluster x{{.seed = 20, .partitions = 1, .adjust = small_parts}};

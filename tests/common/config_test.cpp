@@ -154,6 +154,7 @@ CAF_TEST(each duration is positive and at most a day) {
     {"replica_balancer_interval", &raft_config::replica_balancer_interval},
     {"proposal_timeout", &raft_config::proposal_timeout},
     {"join_timeout", &raft_config::join_timeout},
+    {"operation_timeout", &raft_config::operation_timeout},
     {"disk_stall_timeout", &raft_config::disk_stall_timeout},
     {"machine_stall_timeout", &raft_config::machine_stall_timeout},
     {"slow_operation_log", &raft_config::slow_operation_log},
