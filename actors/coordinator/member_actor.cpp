@@ -511,7 +511,7 @@ private:
     return "this node needs a snapshot of partition " + to_string(*hindered_.begin())
            + ", since its leader's log is compacted, and the state machine there exports no state. Run the members "
              "with a full_state_machine, which has export_state and import_state. If they have one, the log of the "
-             "leader has the error of its export";
+             "leader has its error. The leader repeats a failed export after snapshot_step_timeout";
   }
 
   std::string trouble_of(const waiting& caller) const {
@@ -527,7 +527,10 @@ private:
     const auto& join = joining_.present();
     if (caller.what == wish::voter && join.phase == join_phase::catching_up && join.partitions > 0)
       text += "; it has caught up with " + std::to_string(join.caught_up) + " of " + std::to_string(join.partitions)
-              + " partitions";
+              + " partitions"
+              + (join.caught_up < join.partitions ? ". If this stays so, check the state machines here and on the "
+                                                    "leaders: one may hang, or refuse a snapshot"
+                                                  : "");
     if (!caller.majority.holds())
       text += "; the leave has not begun without an answer from " + names_of(caller.majority.silent());
     if (caller.what == wish::left)

@@ -115,6 +115,13 @@ std::optional<wait_answer> leadership_core::judge(const waiter& waiting, time_po
   if (answer || now < waiting.deadline)
     return answer;
   wait_answer late{waiting.id, status::proposal_timeout, {}, {}, "there was no stable leader before the timeout"};
+  if (auto waits = std::ranges::find_if_not(slots_, [](const auto& x) { return is_ready(x.second); });
+      !waiting.partition && waits != slots_.end())
+    late.reason = "partition " + to_string(waits->first)
+                  + (waits->second.known.leader
+                       ? " has a leader, but its state machine on this node has not restored the entries before the "
+                         "timeout: check that it answers, or raise join_timeout"
+                       : " had no stable leader before the timeout");
   const auto* known = waiting.partition ? find(*waiting.partition) : nullptr;
   if (known != nullptr && known->hands_over)
     late.code = status::transfer_in_progress;

@@ -163,6 +163,19 @@ CAF_TEST(a wait for all includes lost leaders and excludes removed partitions) {
   CAF_CHECK_EQUAL(core.take_answers(at(2s)).size(), 1u);
 }
 
+CAF_TEST(a wait for all that takes too long names the partition and what it lacks) {
+  auto reason_with = [this](const leadership& report) {
+    core.update(p, report, at(0s));
+    core.wait_for_all(waiter_id{7}, at(10s));
+    return core.take_answers(at(10s)).at(0).reason;
+  };
+  core.update(partition_id{0}, following(other, 1), at(0s));
+  CAF_CHECK_EQUAL(reason_with({}), "partition " + to_string(p) + " had no stable leader before the timeout");
+  auto restoring = following(other, 1);
+  restoring.restored = false;
+  CAF_CHECK(reason_with(restoring).starts_with("partition " + to_string(p) + " has a leader, but its state machine"));
+}
+
 CAF_TEST(a wait for all fails if a partition has stopped) {
   core.wait_for_all(waiter_id{7}, at(10s));
   core.fail(p, "the disk is gone");
