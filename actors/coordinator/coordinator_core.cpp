@@ -21,15 +21,6 @@ std::string text_of(status code, const std::string& reason) {
   return reason.empty() ? std::string{to_string(code)} : reason;
 }
 
-/// `copied`: bytes that the target has imported.
-std::string remedy_for_timeout(const operation_info& operation, std::uint64_t copied) {
-  if (operation.kind == operation_kind::remove)
-    return ". If a majority of the partition's disks is lost for good, remove it by force";
-  if (copied > 0)
-    return ". It has copied " + std::to_string(copied) + " bytes. If it needs more time, raise operation_timeout";
-  return {};
-}
-
 bool can_roll_back(operation_phase phase) {
   return phase == operation_phase::fencing || phase == operation_phase::copying;
 }
@@ -145,7 +136,7 @@ void coordinator_core::drive(const operation_info& operation, operation_progress
     if (progress.roll_back.empty() && now_ - *progress.since >= options_.operation_timeout)
       give_up(progress, "the operation did not end in time"
                           + (progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble)
-                          + remedy_for_timeout(operation, progress.data.offset));
+                          + remedy_for_timeout(operation, progress));
     if (!progress.roll_back.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }
@@ -167,6 +158,20 @@ void coordinator_core::drive(const operation_info& operation, operation_progress
   } else {
     advance(operation, progress, next_phase(operation));
   }
+}
+
+/// More time only helps a copy that still makes progress.
+std::string coordinator_core::remedy_for_timeout(const operation_info& operation,
+                                                 const operation_progress& progress) const {
+  if (operation.kind == operation_kind::remove)
+    return ". If a majority of the partition's disks is lost for good, remove it by force";
+  if (progress.phase != operation_phase::copying || !progress.copies)
+    return {};
+  auto copied = ". It has copied " + std::to_string(progress.data.offset) + " bytes";
+  if (progress.data.offset > 0 && now_ - progress.data.grown_at < options_.operation_timeout / 2)
+    return copied + ". If it needs more time, raise operation_timeout";
+  return copied + ", and stands still. Check export_range of partition " + to_string(moving_of(operation).source)
+         + " and import_range of partition " + to_string(operation.target);
 }
 
 bool coordinator_core::is_removed(partition_id id) const noexcept {
@@ -261,6 +266,8 @@ void coordinator_core::imported(operation_progress& progress) {
   data.is_imported = data.part->last;
   ++data.number;
   data.offset += data.part->data.size();
+  if (!data.part->data.empty())
+    data.grown_at = now_;
   data.part.reset();
 }
 

@@ -73,6 +73,7 @@ private:
     std::optional<range_part> part; ///< Part that is being imported.
     std::uint64_t number = 0;       ///< Number of `part`.
     std::uint64_t offset = 0;       ///< Offset of `part`, in bytes.
+    time_point grown_at{};          ///< Time of the last change of `offset`.
     bytes cursor;                   ///< Position at which the export continues.
     bool is_exported = false;       ///< True if the last part has arrived.
     bool is_imported = false;       ///< True if the target has the last part.
@@ -103,6 +104,8 @@ private:
   void pump() override;
   void drive(const operation_info& operation, operation_progress& progress);
   void pump_copy(const operation_info& operation, operation_progress& progress);
+  [[nodiscard]] std::string remedy_for_timeout(const operation_info& operation,
+                                               const operation_progress& progress) const;
   [[nodiscard]] bool is_removed(partition_id id) const noexcept;
   [[nodiscard]] bool may_begin_cluster() const noexcept;
   void advance(const operation_info& operation, operation_progress& progress, operation_phase to);

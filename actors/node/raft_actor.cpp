@@ -290,7 +290,8 @@ void node_impl::start_coordinator() {
   parts.options.initial_partitions = config.initial_partitions;
   parts.options.replication_factor = config.replication_factor;
   parts.options.operation_timeout = config.operation_timeout;
-  parts.options.part_bytes = std::min<std::uint64_t>(parts.options.part_bytes, config.snapshot_chunk_bytes);
+  parts.options.part_bytes = std::min<std::uint64_t>(
+    {parts.options.part_bytes, config.snapshot_chunk_bytes, (config.proposal_queue_bytes_max + 1) / 2});
   for (const auto& member : parts_.first_members) {
     auto& initial = parts.options.initial_members.emplace_back();
     initial.id = member.id;

@@ -241,6 +241,41 @@ CAF_TEST(a copy may take as long as the setting allows) {
   }
 }
 
+CAF_TEST(undecided proposals that exceed a part end the split until they are decided) {
+  keyed_cluster x{{.seed = 18, .partitions = 1, .adjust = {}}};
+  propose request{p1, "put", bytes{"t=" + std::string(3 << 20, 'w')}};
+  request.key_hash = key_hash_max;
+  request.auto_commit = false;
+  auto ask_leader = [&](const auto& what) {
+    auto answer = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), what));
+    CAF_REQUIRE_EQUAL(answer.code, status::success);
+    return answer.ticket;
+  };
+  auto first = ask_leader(request);
+  ask_leader(request);
+  auto ended = x.change_and_await(split_partition(p1));
+  CAF_CHECK_EQUAL(ended.code, status::errored);
+  CAF_CHECK(ended.reason.ends_with("but the maximum is 5242880: decide the proposals first"));
+  ask_leader(rollback_proposal{p1, first});
+  CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
+}
+
+CAF_TEST(parts fit into a small proposal queue and a larger record is refused with the remedy) {
+  auto small_queue = [](raft_config& config) {
+    config.payload_bytes_max = 2000;
+    config.proposal_queue_bytes_max = 2000;
+  };
+  keyed_cluster x{{.seed = 17, .partitions = 1, .adjust = small_queue}};
+  for (std::size_t i = 0; i < 200; ++i)
+    x.nodes->propose_surely(p1, "put", key_of(i) + "=" + std::string(40, 'w'));
+  CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
+  auto owner = x.map().route(route_key(key_of(0)))->id;
+  for (auto i = 0; i < 3; ++i)
+    x.nodes->propose_surely(owner, "put", key_of(0) + "=" + std::string(1000, 'w'));
+  auto ended = x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner));
+  CAF_CHECK(ended.reason.ends_with("export smaller parts, or raise proposal_queue_bytes_max"));
+}
+
 CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged) {
   for (auto refuse_export : {true, false}) {
     keyed_cluster x{{.seed = 20, .partitions = 1, .adjust = small_parts}};
@@ -250,6 +285,7 @@ CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged
     auto ended = x.change_and_await(split_partition(p1));
     CAF_CHECK_EQUAL(ended.code, status::errored);
     CAF_CHECK(ended.reason.find(refuse_export ? "not today" : "no room") != std::string::npos);
+    CAF_CHECK(ended.reason.find(refuse_export ? "of partition 1 on " : "of partition 2 on ") != std::string::npos);
     put_many(x, 20, "after");
     x.check();
     CAF_CHECK((x.map().find(p1)->range == hash_range{}));

@@ -231,3 +231,21 @@ CAF_TEST(a joining node reports a failed export at once and joins when the expor
     nodes.wait_until([&] { return join_of(nodes, number).code == status::success; }, "the node joins");
   }
 }
+
+CAF_TEST(a joining node does not wait for a snapshot from state machines that have all thrown) {
+  auto watch = std::make_shared<vault_watch>();
+  auto make = [&](caf::actor_system& system, std::size_t) -> machine_handle {
+    return spawn_vault(system, std::make_shared<vault_disk>(), watch);
+  };
+  testing::cluster nodes{make, often_compacted()};
+  nodes.start_all();
+  fill(nodes, one);
+  nodes.check_replicas();
+  watch->throw_at_entry = true;
+  nodes.await(nodes.ask<propose_result>(nodes.node(nodes.leader_of(one)), propose{one, "put", bytes::copy("bad")}));
+  auto number = nodes.add_node();
+  CAF_REQUIRE(nodes.start(number).ok());
+  auto answer = join_of(nodes, number);
+  CAF_CHECK_EQUAL(answer.code, status::snapshot_required);
+  CAF_CHECK(answer.reason.find("snapshot of partition 1") != std::string::npos);
+}

@@ -16,6 +16,8 @@ struct vault_memory {
 };
 
 applied take(vault_disk& disk, vault_watch& watch, partition_id partition, const std::vector<entry>& entries) {
+  if (watch.throw_at_entry)
+    throw std::runtime_error{"the entry is invalid"};
   auto& own = disk.states[partition];
   for (const auto& x : entries) {
     add_to(own, x);

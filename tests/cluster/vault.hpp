@@ -27,6 +27,7 @@ struct vault_watch {
   bool mute_export = false;                 ///< Never answers.
   std::chrono::milliseconds export_time{0}; ///< Time until the answer for a part.
   bool throw_at_export = false;             ///< Throws instead of an export.
+  bool throw_at_entry = false;              ///< Throws instead of applying entries.
   bool refuse_import = false;               ///< Refuses the last part.
   std::function<void()> before_part;        ///< Called before a part of an import is answered.
   std::function<void()> at_import;          ///< Called after a state was installed, before the answer.

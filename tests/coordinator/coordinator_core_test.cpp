@@ -406,7 +406,8 @@ CAF_TEST(an operation that takes too long is rolled back with its last error) {
   x.pass(milliseconds{1});
   CAF_CHECK_EQUAL(
     x.asked(),
-    "advance 2 copying > rolling_back: the operation did not end in time; last error: it has not started yet");
+    "advance 2 copying > rolling_back: the operation did not end in time; last error: it has not started yet. "
+    "It has copied 0 bytes, and stands still. Check export_range of partition 1 and import_range of partition 2");
   x.advance();
   x.pass(seconds{120});
   CAF_CHECK_EQUAL(x.asked(), "unfence 1 g3");

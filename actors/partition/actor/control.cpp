@@ -1,5 +1,6 @@
 // The library's own entries: steps of operations, and state that moves between partitions. A step is checked against
 // the entries before it, and carried out by the state machine at its position in the log.
+#include <algorithm>
 #include <utility>
 
 #include "actors/partition/actor/partition_impl.hpp"
@@ -10,6 +11,9 @@ namespace {
 
 /// Separates the session numbers of range exports from those of snapshots.
 constexpr std::uint64_t range_sessions = std::uint64_t{1} << 63;
+
+/// Upper bound for the rest of an entry with a part, in bytes.
+constexpr std::size_t part_overhead_bytes = 256;
 
 constexpr const char* not_divisible = "it is not a divisible_state_machine";
 
@@ -162,7 +166,8 @@ void partition_impl::on_import_refused(operation_id operation, const std::string
 
 /// With an index, the coordinator rolls the operation back.
 control_result partition_impl::import_refusal() const {
-  return {status::errored, outstanding_.front().index, known_leader(), refused_import_.reason};
+  return {status::errored, outstanding_.front().index, known_leader(),
+          machine_name() + " has refused import_range: " + refused_import_.reason};
 }
 
 /// Lets the state machine continue if the operation with the refused part is rolled back.
@@ -241,17 +246,41 @@ void partition_impl::ask_range(const waiting_export& waiting) {
   auto answered = [this, promise, session, library](state_chunk& chunk) mutable {
     if (chunk.last && range_export_ && range_export_->session == session)
       end_range_export();
-    promise.deliver(range_part{
-      status::success, known_leader(), {}, library, std::move(chunk.data), std::move(chunk.cursor), chunk.last});
+    range_part part{status::success,       known_leader(),          {},        library,
+                    std::move(chunk.data), std::move(chunk.cursor), chunk.last};
+    auto refused = refuse_part(part);
+    promise.deliver(std::move(refused ? *refused : part));
   };
   auto failed = [this, promise](const caf::error& reason) mutable {
     range_part part;
-    part.reason = "the state machine does not export: " + cafx::describe(system(), reason);
+    part.reason = machine_name() + " has refused export_range: " + text_of(reason);
     promise.deliver(std::move(part));
   };
   request(parts_.machine.divisible, caf::infinite,
           export_range{asked.what, session, asked.cursor, static_cast<std::size_t>(asked.bytes_max)})
     .then(answered, failed);
+}
+
+/// A part must fit into one answer between nodes, and into the proposal queue of the target. This check comes before both,
+/// so that its result does not depend on where the leaders are.
+std::optional<range_part> partition_impl::refuse_part(const range_part& part) const {
+  auto queue_bytes = parts_.options.proposal_queue_bytes_max;
+  auto most = std::min(answer_bytes_max, queue_bytes - std::min(queue_bytes, part_overhead_bytes));
+  if (part.library.size() + part.data.size() + part.cursor.size() <= most)
+    return std::nullopt;
+  range_part refused;
+  refused.code = status::payload_too_large;
+  refused.reason = machine_name() + " has exported a part of " + std::to_string(part.data.size() + part.cursor.size())
+                   + " bytes, and sessions and undecided proposals add " + std::to_string(part.library.size())
+                   + ", but the maximum is " + std::to_string(most) + ": "
+                   + (part.library.size() > part.data.size() ? "decide the proposals first" : "export smaller parts")
+                   + (most < answer_bytes_max ? ", or raise proposal_queue_bytes_max" : "");
+  return refused;
+}
+
+std::string partition_impl::machine_name() const {
+  return "the state machine of partition " + to_string(partition_) + " on "
+         + parts_.links->short_name(parts_.options.self);
 }
 
 void partition_impl::end_range_export() {

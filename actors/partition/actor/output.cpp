@@ -95,7 +95,7 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
     if (auto* vote = std::get_if<vote_reply>(&message.body))
       vote->clock = wall_milliseconds();
     if (auto* beat = std::get_if<heartbeat>(&message.body))
-      beat->snapshot_required = core_.needs_snapshot(message.to) && (!exports() || export_failed_);
+      beat->snapshot_required = core_.needs_snapshot(message.to) && withholds_snapshots();
     // As a leader, this replica would refuse proposals. Partition 0 would still serve the map and the roster.
     if (auto* reply = std::get_if<heartbeat_reply>(&message.body); reply != nullptr && partition_)
       reply->machine_hangs = reply->machine_hangs || halt_ || !restored();

@@ -335,6 +335,8 @@ private:
   void check_refused_import();
   caf::result<range_part> on_range_export(const range_export& request);
   void continue_range_exports();
+  [[nodiscard]] std::optional<range_part> refuse_part(const range_part& part) const;
+  [[nodiscard]] std::string machine_name() const;
   std::optional<range_part> begin_export(const waiting_export& waiting);
   void ask_range(const waiting_export& waiting);
   void end_range_export();
@@ -356,6 +358,12 @@ private:
   /// always export the library's state.
   [[nodiscard]] bool exports() const noexcept {
     return !partition_ || parts_.machine.full || !delivery_.state().last_delivered();
+  }
+
+  /// True if a peer waits in vain for a snapshot. After an exception, another replica may still take over and export.
+  [[nodiscard]] bool withholds_snapshots() {
+    return !exports() || export_failed_
+           || (partition_ && halt_ && halt_->cause == halt_cause::thrown && !seeks_successor());
   }
 
   /// True if a snapshot of this partition has only the library's state.
