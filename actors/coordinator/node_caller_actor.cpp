@@ -16,10 +16,17 @@ namespace {
 using std::chrono::milliseconds;
 
 /// Maximum delay of time-outs. No timer runs while no request is open.
-constexpr milliseconds caller_tick_interval{50};
+constexpr milliseconds caller_tick_interval{20};
 
 /// Time in which a former leader may still answer.
 constexpr milliseconds former_leader_time{500};
+
+/// Time without an answer before other replicas are asked for the leader. It doubles up to the maximum.
+constexpr duration leader_check_delay_min = milliseconds{20};
+constexpr duration leader_check_delay_max = milliseconds{200};
+
+/// Maximum number of these questions at a time. They must leave room for the requests.
+constexpr std::size_t leader_checks_max = 128;
 
 /// Minimum time between two log lines about invalid messages.
 constexpr duration complaint_interval = std::chrono::seconds{10};
@@ -27,16 +34,30 @@ constexpr duration complaint_interval = std::chrono::seconds{10};
 template <class Reply>
 using reply_promise = caf::typed_response_promise<Reply>;
 
+/// Question for the leader of a partition, because node `silent` does not answer a request.
+struct leader_check {
+  partition_id partition;
+  node_id silent;
+};
+
 struct open_request {
   node_request what; ///< Without its content after it was sent.
   std::variant<reply_promise<control_result>, reply_promise<range_part>, reply_promise<group_report>,
                reply_promise<load_report>, reply_promise<progress_report>, reply_promise<founding_reply>,
-               reply_promise<forwarded_reply>, reply_promise<status_report>>
+               reply_promise<forwarded_reply>, reply_promise<status_report>, leader_check>
     promise;
   partition_id elsewhere{}; ///< Partition of which node `asked` was believed to be the leader.
   node_id asked{};
-  time_point lost_at = time_point::max(); ///< End of the wait for a former leader.
+  time_point lost_at = time_point::max();  ///< End of the wait for a former leader, or for a `leader_check`.
+  time_point check_at = time_point::max(); ///< Time of the next `leader_check`.
+  duration check_delay = leader_check_delay_min;
+  bool tells_leader = true; ///< False if a `leader_check` has found another leader than `asked`.
 };
+
+template <class Reply>
+void give(reply_promise<Reply>& promise, node_reply&& reply) {
+  promise.deliver(std::get<Reply>(std::move(reply)));
+}
 
 /// Returns a shorter answer, or a refusal. The status of a proposal must still tell the truth about its entries.
 bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
@@ -157,7 +178,7 @@ private:
       return ask_here(id, found->second);
     found->second.elsewhere = partition;
     found->second.asked = leader;
-    send_to(leader, partition, id);
+    send_if_connected(leader, id);
   }
 
   [[nodiscard]] bool is_in_map(partition_id partition) const {
@@ -176,14 +197,42 @@ private:
       return refuse(id, status::node_is_not_leader, "partition " + to_string(partition) + " has no known leader");
     open.elsewhere = partition;
     open.asked = to;
-    send_to(to, partition, id);
+    open.check_at = now() + open.check_delay;
+    send_if_connected(to, id);
+  }
+
+  /// A link without a connection would drop the request, and its outcome would seem unknown after a long wait. One
+  /// question serves all requests that arrive before its answer, and keeps their order.
+  void send_if_connected(node_id to, call_id id) {
+    auto link = parts_.links->find(to);
+    if (!link)
+      return refuse_unlinked(id, to);
+    auto& waiting = unsent_[to];
+    waiting.push_back(id);
+    if (waiting.size() == 1)
+      request(link, caf::infinite, get_link_status{})
+        .then([this, to](const link_status& state) { send_waiting(to, state.connected); },
+              [this, to](const caf::error&) { send_waiting(to, false); });
+  }
+
+  void send_waiting(node_id to, bool is_connected) {
+    auto waiting = unsent_.extract(to);
+    for (auto id : waiting.mapped())
+      if (auto found = open_.find(id); found != open_.end() && is_connected)
+        send_to(to, found->second.elsewhere, id);
+      else
+        refuse(id, status::node_is_not_leader, "there is no connection to " + parts_.links->short_name(to));
+  }
+
+  void refuse_unlinked(call_id id, node_id to) {
+    refuse(id, status::errored, "there is no link to " + parts_.links->short_name(to));
   }
 
   void send_to(node_id to, partition_id partition, call_id id) {
     auto& what = open_.at(id).what;
     auto link = parts_.links->find(to);
     if (!link)
-      return refuse(id, status::errored, "there is no link to " + parts_.links->short_name(to));
+      return refuse_unlinked(id, to);
     table_.sent(id, to);
     send(link, link_send{{message(partition, to, node_call{id.value(), encode(what)})}});
     what = empty_like(what);
@@ -289,10 +338,13 @@ private:
     table_.close(id);
     if (found.empty())
       return;
-    if (const auto& open = found.mapped(); open.elsewhere)
+    if (const auto& open = found.mapped(); open.elsewhere && open.tells_leader)
       std::visit([&](const auto& any) { elsewhere_.told(open.elsewhere, open.asked, any.code, any.leader); }, reply);
-    auto deliver = [&reply]<class Reply>(reply_promise<Reply>& promise) {
-      promise.deliver(std::get<Reply>(std::move(reply)));
+    auto deliver = [&]<class Waiting>(Waiting& waiting) {
+      if constexpr (std::is_same_v<Waiting, leader_check>)
+        on_leader_checked(waiting, std::get<group_report>(reply));
+      else
+        give(waiting, std::move(reply));
     };
     std::visit(deliver, found.mapped().promise);
   }
@@ -406,6 +458,52 @@ private:
                unreadable_);
   }
 
+  // -- leaders of partitions without a replica here -------------------------------------------------------------------
+
+  /// No election is visible on this node. So it asks another replica, or requests would wait for a node that has stopped.
+  void check_leaders() {
+    std::map<partition_id, node_id> silent;
+    for (auto& [id, open] : open_)
+      if (open.check_at <= now()) {
+        open.check_delay = std::min(2 * open.check_delay, leader_check_delay_max);
+        open.check_at = now() + open.check_delay;
+        silent.emplace(open.elsewhere, open.asked);
+      }
+    for (const auto& [partition, node] : silent)
+      check_leader({partition, node});
+  }
+
+  void check_leader(const leader_check& check) {
+    auto others = remote_leaders::places_of(parts_.links->map().get(), check.partition);
+    std::erase(others.replicas, check.silent);
+    std::erase(others.former, check.silent);
+    auto to = elsewhere_.target(check.partition, others, parts_.self);
+    auto id = to && leader_checks_ < leader_checks_max ? table_.open(now()) : call_id{};
+    if (!id)
+      return;
+    ++leader_checks_;
+    auto& open = open_.emplace(id, open_request{group_request{check.partition, false, {}, {}}, check}).first->second;
+    open.lost_at = now() + former_leader_time;
+    send_to(to, check.partition, id);
+  }
+
+  void on_leader_checked(const leader_check& check, const group_report& report) {
+    --leader_checks_;
+    if (!report.leader || is_same_node(report.leader, check.silent))
+      return;
+    auto has_waited = false;
+    for (auto& [id, open] : open_)
+      if (open.elsewhere == check.partition && open.asked == check.silent && std::exchange(open.tells_leader, false)) {
+        open.check_at = time_point::max();
+        has_waited = true;
+      }
+    auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
+    if (!has_waited || !node)
+      return;
+    elsewhere_.told(check.partition, check.silent, status::node_is_not_leader, report.leader);
+    send(caf::actor_cast<node_source>(node), leader_moved{check.partition});
+  }
+
   // -- time -----------------------------------------------------------------------------------------------------------
 
   /// The forwarder repeats the requests of applications by itself.
@@ -426,6 +524,7 @@ private:
       refuse(id, status::proposal_timeout,
              "no answer within " + std::to_string(parts_.timeout.count())
                + " ms; the outcome of the request is unknown");
+    check_leaders();
     if (!table_.is_idle())
       wake();
   }
@@ -454,7 +553,9 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   call_table table_;
   std::map<call_id, open_request> open_;
+  std::map<node_id, std::vector<call_id>> unsent_; ///< Requests that wait for the state of a link.
   remote_leaders elsewhere_;
+  std::size_t leader_checks_ = 0;        ///< Open ones.
   std::uint64_t unreadable_ = 0;         ///< Number of invalid messages.
   std::optional<time_point> complained_; ///< Time of the last log line about them.
   bool ticks_ = false;

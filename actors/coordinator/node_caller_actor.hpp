@@ -46,10 +46,10 @@ struct replacement_permission {
   bool given = false;
 };
 
-/// Actor that answers requests to this node itself, instead of one of its partitions.
+/// Actor that answers requests to this node itself, instead of one of its partitions. It passes `leader_moved` on.
 using node_source =
   cafx::typed<load_report(leader_load_request), progress_report(progress_request), founding_reply(founding_call),
-              replacement_permission(replacement_question), status_report(status_request)>;
+              replacement_permission(replacement_question), status_report(status_request), void(leader_moved)>;
 
 /// Request to node `to`, which passes it to the leader of partition 0.
 struct contact_request {
@@ -90,7 +90,7 @@ constexpr bool is_momentary(status code) noexcept {
 
 /// A request ends with the answer of the partition's leader or of the asked node, or with one of these codes. The
 /// request has had no effect, unless stated otherwise:
-///  - `node_is_not_leader`: no leader is known.
+///  - `node_is_not_leader`: no leader is known, or there is no connection to it.
 ///  - `unknown_partition`: the partition does not run on the node that should lead it.
 ///  - `proposal_queue_full`: too many requests are open on this node, or from this node on the other one.
 ///  - `proposal_timeout`: no answer in time, or soon after a change of the leader. The effect is unknown.

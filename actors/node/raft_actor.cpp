@@ -91,6 +91,7 @@ node_impl::behavior_type node_impl::make_behavior() {
     },
     [this](const subscribe_status& x) { send(status_feed_, x); },
     [this](const unsubscribe_status& x) { send(status_feed_, x); },
+    [this](const leader_moved& x) { on_leader_moved(x); },
     [this](const leader_update& x) { on_leader_update(x); },
     [this](const restore_started& x) { publish(x); },
     [this](const restore_finished& x) { publish(x); },

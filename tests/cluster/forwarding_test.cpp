@@ -110,6 +110,50 @@ CAF_TEST(a request at each node reaches the next leader soon) {
   }
 }
 
+CAF_TEST(a request at a node without a replica reaches the next leader soon) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    auto crashes = seed % 2 == 0;
+    auto three_replicas = [](raft_config& config) { config.replication_factor = 3; };
+    word_cluster x{{.nodes = 5, .seed = seed, .adjust = three_replicas}};
+    auto victim = x.leader_of(p);
+    std::vector<std::size_t> outside;
+    for (auto i : x.up())
+      if (x.get<propose_result>(i, propose{p, "a", "."}).reason.empty()
+          && x.await(x.ask<leader_result>(x.node(i), get_leader{p})).code == status::not_hosted)
+        outside.push_back(i);
+    CAF_REQUIRE_EQUAL(outside.size(), 2u);
+    if (crashes)
+      x.crash(victim);
+    else
+      x.stop(victim);
+    std::vector<testing::pending_ptr<propose_result>> written;
+    for (auto i : outside)
+      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+    auto leader = x.leader_of(p);
+    auto elected = x.now();
+    for (const auto& each : written)
+      CAF_CHECK_EQUAL(x.await(each).reason, "");
+    CAF_CHECK(x.now() - elected < (crashes ? 500ms : 100ms)); // virtual time
+    CAF_CHECK_EQUAL(words_of(x, leader, "a").size(), 7u * 2);
+  }
+}
+
+CAF_TEST(requests without a session are not sent to a leader without a connection) {
+  auto three_replicas = [](raft_config& config) { config.replication_factor = 3; };
+  word_cluster x{{.nodes = 5, .adjust = three_replicas}};
+  auto victim = x.leader_of(p);
+  for (auto i : x.up())
+    words_of(x, i, "a"); // each node now knows the leader, but has no session
+  x.crash(victim);
+  std::vector<testing::pending_ptr<propose_result>> written;
+  for (auto i : x.up())
+    for (auto each = 0; each < 3; ++each)
+      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+  for (const auto& each : written)
+    CAF_CHECK_EQUAL(x.await(each).reason, "");
+  CAF_CHECK_EQUAL(words_of(x, x.leader_of(p), "a").size(), 12u * 2);
+}
+
 CAF_TEST(a request reaches the next leader while leadership moves) {
   word_cluster x;
   for (auto round = 0; round < 20; ++round) {

@@ -339,13 +339,24 @@ CAF_TEST(a leader without the partition refuses the request) {
 CAF_TEST(the wait for a dead leader is bounded) {
   three_nodes all;
   all.lead(2);
-  all.network->isolate(node_id{2});
+  all.network->lose([](const raft_message& message) { return message.to == node_id{2}; }); // the connection stays
   auto lost = all.propose(1);
   all.scheduler.run_for(10900ms);
   CAF_CHECK(!lost->has_value());
   CAF_CHECK(all.await(lost, 200ms).code == status::proposal_timeout);
   // the next request goes to the current leader
   all.lead(3);
+  CAF_CHECK(all.await(all.propose(1)).code == status::success);
+}
+
+CAF_TEST(a request for a leader without a connection is refused at once) {
+  three_nodes all;
+  all.lead(2);
+  all.network->isolate(node_id{2});
+  auto refused = all.await(all.propose(1), 1ms);
+  CAF_CHECK(refused.code == status::node_is_not_leader);
+  CAF_CHECK_EQUAL(refused.reason, "there is no connection to node 2");
+  all.network->heal();
   CAF_CHECK(all.await(all.propose(1)).code == status::success);
 }
 

@@ -145,6 +145,13 @@ void node_impl::deliver(const std::vector<wait_answer>& answers) {
   }
 }
 
+void node_impl::on_leader_moved(const leader_moved& moved) {
+  if (phase_ != node_phase::running)
+    return;
+  send(caller_, moved);
+  send(forwarder_, moved);
+}
+
 void node_impl::on_leader_update(const leader_update& update) {
   if (phase_ != node_phase::running)
     return;
@@ -153,8 +160,7 @@ void node_impl::on_leader_update(const leader_update& update) {
   if (known != nullptr && !report.halted.empty() && known->halted != report.halted)
     publish(partition_failed{update.partition, report.halted});
   if (known != nullptr && known->leader != report.leader && report.leader) {
-    send(caller_, leader_moved{update.partition});
-    send(forwarder_, leader_moved{update.partition});
+    on_leader_moved({update.partition});
     counters_->leader_changes.add();
   }
   if (known != nullptr && known->snapshot_required != report.snapshot_required)

@@ -291,6 +291,7 @@ private:
   caf::result<node_metrics> on_get_metrics();
   void publish_metrics();
   void on_subscribe(const subscribe& subscription);
+  void on_leader_moved(const leader_moved& moved);
   void on_leader_update(const leader_update& update);
   void on_partition_failed(const partition_failed& event);
 
