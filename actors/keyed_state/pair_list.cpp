@@ -28,11 +28,15 @@ bool load_pairs(keyed_state& state, const bytes& pairs) {
 pair_part next_part(const bytes& pairs, std::size_t begin, std::size_t bytes_max) {
   byte_reader in{pairs.slice(begin, pairs.size() - std::min(begin, pairs.size()))};
   auto all = in.remaining();
-  while (in.ok() && in.remaining() > 0 && all - in.remaining() < bytes_max) {
+  std::size_t size = 0;
+  while (in.ok() && size < all) {
     in.get_view();
     in.get_view();
+    if (size > 0 && all - in.remaining() > bytes_max)
+      break;
+    size = all - in.remaining();
   }
-  return {begin + all - in.remaining(), in.remaining() == 0};
+  return {begin + size, size == all};
 }
 
 } // namespace kommander

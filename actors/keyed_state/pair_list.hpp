@@ -21,7 +21,7 @@ struct pair_part {
   bool last = false;
 };
 
-/// Returns the part from `begin` on, with about `bytes_max` bytes and at least one pair.
+/// Returns the part from `begin` on, with at most `bytes_max` bytes, or with one larger pair.
 pair_part next_part(const bytes& pairs, std::size_t begin, std::size_t bytes_max);
 
 } // namespace kommander

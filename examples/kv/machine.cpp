@@ -191,7 +191,7 @@ private:
     byte_writer out{data};
     auto first = cursor.empty() ? keys.first : std::string{cursor.view()};
     records{*db_, prefix, state.get()}.walk(first, keys.second, [&](auto key, auto record) {
-      if (!data.empty() && data.size() >= bytes_max)
+      if (!data.empty() && data.size() + key.size() + record.size() > bytes_max)
         next = key;
       else
         out(key, record);

@@ -5,6 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "actors/keyed_state/pair_list.hpp"
 #include "kommander/kommander.hpp"
 #include "kommander/testing/cluster.hpp"
 #include "kommander/testing/machine_conformance.hpp"
@@ -69,6 +70,18 @@ std::string violations_of() {
 
 CAF_TEST(it passes the conformance cases for state machines) {
   CAF_CHECK_EQUAL(violations_of<word_list>(), "");
+}
+
+CAF_TEST(only a single pair exceeds the size of a part) {
+  word_list state;
+  state.load("a", "small");
+  state.load("b", std::string(100, 'x'));
+  state.load("c", "small");
+  bytes pairs{pairs_of(state, {})};
+  std::vector<std::size_t> ends;
+  for (pair_part part; !part.last; ends.push_back(part.end))
+    part = next_part(pairs, part.end, 50);
+  CAF_CHECK_EQUAL(ends, (std::vector<std::size_t>{8, 111, 119}));
 }
 
 CAF_TEST(the conformance cases find a state that ignores its set of keys) {

@@ -134,6 +134,23 @@ CAF_TEST(logs are compacted and a new node receives the store) {
   CAF_CHECK_EQUAL(found->items[0].value, "199");
 }
 
+CAF_TEST(a value that fills a part moves without the values before it) {
+  testing::cluster_options options;
+  options.adjust = [](raft_config& config) {
+    config.payload_bytes_max = 20'000;
+    config.proposal_queue_bytes_max = 20'000;
+  };
+  store_cluster x{options};
+  auto store = x.store();
+  std::string folder = "f";
+  while (route_key(folder + "/a") <= key_hash_max / 2)
+    folder += "f";
+  check(store.put(folder + "/a", std::string(4000, 'a')));
+  check(store.put(folder + "/b", std::string(18'000, 'b')));
+  check(x.nodes.call(1, split_partition(one)));
+  CAF_CHECK_EQUAL(store.get(folder + "/b")->value.size(), 18'000u);
+}
+
 CAF_TEST(a watch has each change once while leaders fail and keys move) {
   store_cluster x;
   auto store = x.store();
