@@ -96,7 +96,9 @@ void declare_connection(CLI::App& app, raw_options& raw, options& out) {
     ->envname("KOMMANDER_PINNED_CERTIFICATE")
     ->group(group)
     ->option_text("HEX");
-  app.add_option("--require-tls", security.require_tls, "true or false (default: TLS beyond this machine)")
+  app
+    .add_option("--require-tls", security.require_tls,
+                "true or false (default: TLS beyond this machine, and with a pin)")
     ->check(CLI::IsMember({"true", "false"}))
     ->envname("KOMMANDER_REQUIRE_TLS")
     ->group(group)
@@ -361,6 +363,8 @@ void apply(const raw_options& raw, options& out) {
   security.mode = !security.shared_secret_file.empty() ? auth_mode::shared_secret
                   : !security.certificate_file.empty() ? auth_mode::mutual_tls
                                                        : auth_mode::disabled;
+  if (!security.pinned_certificates.empty() && !security.require_tls) // a pin without TLS would check nothing
+    security.require_tls = true;
 }
 
 } // namespace

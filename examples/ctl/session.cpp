@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iostream>
 
 namespace ctl {
 
@@ -64,24 +65,54 @@ result<raft_actor> session::connect_to(const endpoint& where) {
   return connections_.emplace(where, *node).first->second;
 }
 
-raft_actor session::any_node() {
-  std::vector<endpoint> nodes;
+/// A node that has left keeps its last roster and map. Each node is asked once, and names the ports of the others.
+bool session::has_left(const endpoint& where, const raft_actor& node) {
   {
     std::lock_guard lock{guard_};
-    nodes = known_;
+    if (auto found = left_.find(where); found != left_.end())
+      return found->second;
   }
+  auto seen = ask(node, get_membership{});
+  const auto* self = seen ? seen->roster.find(seen->self.id) : nullptr;
+  auto left = seen && seen->roster.version && (self == nullptr || self->role == member_role::leaving);
+  if (left)
+    learn(*seen);
+  std::lock_guard lock{guard_};
+  return left_[where] = left;
+}
+
+std::optional<endpoint> session::next_besides(const std::set<endpoint>& tried) {
+  std::lock_guard lock{guard_};
+  auto found = std::ranges::find_if(known_, [&](const endpoint& where) { return !tried.contains(where); });
+  return found != known_.end() ? std::optional{*found} : std::nullopt;
+}
+
+raft_actor session::any_node() {
   std::string reasons;
-  for (const auto& where : nodes) {
-    auto node = connect_to(where);
+  std::set<endpoint> tried;
+  raft_actor former;
+  while (auto where = next_besides(tried)) {
+    tried.insert(*where);
+    auto node = connect_to(*where);
+    if (node && has_left(*where, *node)) {
+      former = *node;
+      continue;
+    }
     if (node) {
       std::lock_guard lock{guard_};
-      if (auto found = std::ranges::find(known_, where); found != known_.end())
+      if (auto found = std::ranges::find(known_, *where); found != known_.end())
         std::rotate(known_.begin(), found, found + 1);
       return *node;
     }
     if (node.error().code == status::invalid_argument) // a file that cannot be read, for example
       throw ending{exit_status::wrong_usage, node.error().message};
     reasons += "\n  " + node.error().message;
+  }
+  if (former) {
+    std::call_once(warned_, [] {
+      std::cerr << "Only a node that leaves or has left the cluster answers, so its view may be old.\n";
+    });
+    return former;
   }
   if (access_.security.security.mode == auth_mode::disabled)
     reasons += "\nNodes with authentication close the connection: they need --client-secret-file or --certificate";

@@ -10,6 +10,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,7 +49,7 @@ public:
 
   // -- nodes ----------------------------------------------------------------------------------------------------------
 
-  /// Returns a node that answers, preferably the last one. Throws `ending` if no node answers.
+  /// Returns a node that answers, preferably the last one, and a member. Throws `ending` if no node answers.
   kommander::raft_actor any_node();
 
   /// Returns a member through its client port.
@@ -86,15 +87,19 @@ private:
   };
 
   kommander::result<kommander::raft_actor> connect_to(const kommander::endpoint& where);
+  bool has_left(const kommander::endpoint& where, const kommander::raft_actor& node);
+  std::optional<kommander::endpoint> next_besides(const std::set<kommander::endpoint>& tried);
   void learn(const kommander::membership& seen);
   std::size_t attempts_max(); ///< Returns one more than the number of nodes, because a connection may be old.
 
   access access_;
   config config_;
   caf::actor_system system_{config_};
+  std::once_flag warned_;
   std::mutex guard_; ///< Protects the members below.
   std::map<kommander::endpoint, kommander::raft_actor> connections_;
-  std::vector<kommander::endpoint> known_; ///< Client ports, the preferred one first.
+  std::vector<kommander::endpoint> known_;   ///< Client ports, the preferred one first.
+  std::map<kommander::endpoint, bool> left_; ///< Results of `has_left`.
   kommander::membership members_;
 };
 

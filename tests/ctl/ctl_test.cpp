@@ -189,6 +189,14 @@ CAF_TEST(dead members are removed and running ones leave) {
     CAF_CHECK(has(output_of(servers, {"status"}), "The cluster has only 2 voters"));
     CAF_CHECK(has(output_of(servers, {"remove-member", "n3", "--yes"}), "It still runs: stop it"));
     CAF_CHECK(user.await_voters(0, {0}));
+    output_of(servers, {"create"}, done, {2}); // the node that has left names a member
+    CAF_CHECK(has(output_of(servers, {"status"}, done, {2}), "1 of 1 member"));
+  });
+}
+
+CAF_TEST(a program with a pin does not talk to a node without TLS) {
+  with_known_cluster(patient_options(1), [](cluster& servers, client&) {
+    output_of(servers, {"status", "--pinned-certificate", std::string(64, 'a')}, unreachable);
   });
 }
 
