@@ -99,7 +99,7 @@ constexpr setting_info table[] = {
   {MEMBER(join_timeout), timespan, "Time after which `join` is answered with the reason why the node is no voter yet."},
   {MEMBER(operation_timeout), timespan,
    "Time for a split or merge to copy its data, before it is rolled back. Moving keys take no writes meanwhile. The "
-   "value of partition 0's leader applies."},
+   "value of partition 0's leader applies, and a new leader begins again."},
   {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
   {MEMBER(proposal_queue_entries_max), counted,
    "Maximum uncommitted entries per partition. Further proposals get `proposal_queue_full`."},
@@ -306,6 +306,16 @@ finding check_order(const raft_config& config, const order& x) {
   return broken(x.low, low.value, relation + std::string{x.high} + ", which is " + high.value);
 }
 
+bool has_further_secrets(const security_config& x) {
+  return !(x.accepted_secret + x.accepted_secret_file + x.client_secret + x.client_secret_file
+           + x.accepted_client_secret + x.accepted_client_secret_file)
+            .empty();
+}
+
+bool has_certificates(const security_config& x) {
+  return !x.certificate_file.empty() || !x.authorities_file.empty() || !x.pinned_certificates.empty();
+}
+
 finding check_other_rules(const raft_config& config) {
   const auto& x = config.security;
   auto with_secret = x.mode == auth_mode::shared_secret;
@@ -338,6 +348,8 @@ finding check_other_rules(const raft_config& config) {
      "a shared secret is set: set the mode shared_secret, or remove the secret"},
     {x.mode == auth_mode::disabled && (!x.http_token.empty() || !x.http_token_file.empty()), "security.mode",
      "disabled", "an http_token is set: set shared_secret or mutual_tls, or remove the token"},
+    {x.mode == auth_mode::disabled && has_further_secrets(x), "security.mode", "disabled",
+     "a secret of clients or an accepted secret is set: set the mode shared_secret, or remove the secret"},
     {with_secret && secrets != 1, "security.mode", "shared_secret",
      "this requires exactly one of shared_secret, shared_secret_file and shared_secret_variable, and "
        + std::to_string(secrets) + " are set"},
@@ -355,6 +367,8 @@ finding check_other_rules(const raft_config& config) {
      "a certificate and its key must be set together"},
     {!x.certificate_file.empty() && x.private_key_file.empty(), "security.private_key_file", "empty",
      "a certificate and its key must be set together"},
+    {x.mode == auth_mode::disabled && !x.require_tls.has_value() && has_certificates(x), "security.mode", "disabled",
+     "certificates are set, which no connection would use: set the mode mutual_tls, or require_tls"},
     {needs_tls && x.certificate_file.empty(), "security.certificate_file", "empty",
      "the node must use TLS: set certificate_file and private_key_file"
        + std::string{with_secret ? ", or require_tls to false" : ""}},

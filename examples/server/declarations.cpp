@@ -113,7 +113,9 @@ std::string fault_of(const CLI::ConfigItem& item) {
   for (const auto& own : setting_options)
     if (kommander::detail::option_name(setting_of(own)) == item.name && own.option != "--" + item.name)
       return "has the name of the library: write \"" + std::string{own.option}.substr(2) + "\"";
-  if (item.inputs.empty() || std::ranges::count(item.inputs, std::string{}) > 0) // CLI11 would set a flag
+  if (item.inputs.empty() || std::ranges::any_of(item.inputs, [](const auto& x) {
+        return x.empty() || x == "{}";
+      })) // CLI11 would set a flag
     return "has an empty value, perhaps from an unset variable: give a value, or remove the line";
   return {};
 }
@@ -137,7 +139,8 @@ struct strict_config : CLI::ConfigTOML {
     auto number = 0;
     for (std::string line; std::getline(file, line);) {
       ++number;
-      std::istringstream alone{line};
+      auto is_short = CLI::detail::trim_copy(line).size() < 3; // CLI11 would ignore it
+      std::istringstream alone{is_short && line.find_first_not_of(" \t\r") < line.find('#') ? line + " = ?" : line};
       for (auto& item : CLI::ConfigTOML::from_config(alone)) {
         item.name = with_dashes(item.name);
         auto fault = fault_of_value(line);

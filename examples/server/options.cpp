@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
-#include <string_view>
 
 namespace server {
 
@@ -19,15 +18,28 @@ namespace {
          + ": " + option.get_description());
 }
 
-/// Refuses "--join=" and "--join ''". Without a value, a node would begin a cluster of its own, or be less protected.
-void check_for_empty_values(const CLI::App& app, int argc, char** argv) {
-  for (auto i = 1; i < argc; ++i) {
-    std::string_view argument{argv[i]};
-    auto ends_without = argument.starts_with("--") && argument.find('=') == argument.size() - 1;
-    if (!argument.empty() && !ends_without)
+/// Returns the arguments with '-' for each '_' in the names of options.
+std::vector<std::string> arguments_of(int argc, char** argv) {
+  std::vector<std::string> arguments{argv + std::min(argc, 1), argv + argc};
+  for (auto& argument : arguments)
+    if (argument.starts_with("--"))
+      std::replace(argument.begin(), std::ranges::find(argument, '='), '_', '-');
+  return arguments;
+}
+
+/// Refuses "--join=", "--join ''", and "--join" directly before another option, which would become its value. Without a
+/// value, a node would begin a cluster of its own, or be less protected. CLI11 reads "{}" as no value.
+void check_for_empty_values(const CLI::App& app, const std::vector<std::string>& arguments) {
+  for (auto next = arguments.begin(); next != arguments.end();) {
+    const auto& argument = *next++;
+    auto equals = argument.find('=');
+    const auto* option = argument.starts_with("--") ? app.get_option_no_throw(argument.substr(0, equals)) : nullptr;
+    if (option == nullptr)
       continue;
-    std::string name{ends_without ? argument.substr(0, argument.size() - 1) : std::string_view{argv[i - 1]}};
-    if (const auto* option = app.get_option_no_throw(name))
+    auto value = equals != std::string::npos ? argument.substr(equals + 1) : next != arguments.end() ? *next : "none";
+    if (value.empty() || value == "{}"
+        || (equals == std::string::npos && option->get_expected_min() > 0
+            && (value.starts_with("--") || value == "-h")))
       refuse_empty_value(*option);
   }
 }
@@ -162,8 +174,10 @@ std::variant<options, early_end> parse(int argc, char** argv) {
   options out;
   declare_all(app, line, out);
   try {
-    check_for_empty_values(app, argc, argv);
-    app.parse(argc, argv);
+    auto arguments = arguments_of(argc, argv);
+    check_for_empty_values(app, arguments);
+    std::ranges::reverse(arguments); // CLI11 takes them from the back
+    app.parse(arguments);
     apply_settings(app, out.raft);
     apply_members(app, line, out);
     apply_discovery(app, line, out);

@@ -142,6 +142,28 @@ CAF_TEST(an option with an empty value is refused and not ignored) {
   refused({"--join", ""}, {"name@host:port"});
 }
 
+CAF_TEST(an option without a value does not take the next option as its value) {
+  refused({"--wal-adapter", "memory", "--zone", "--client-rights=propose-and-read"}, {"--zone", "empty"});
+  refused({"--wal-path", "-h"}, {"--wal-path", "empty"});
+  refused({"--wal-adapter", "memory", "--allow-unauthenticated-cluster={}"}, {"--allow-unauthenticated", "empty"});
+  CAF_CHECK_EQUAL(accepted({"--wal-adapter", "memory", "--enable-pre-vote", "--zone=--a_b"}).raft.zone, "--a_b");
+}
+
+CAF_TEST(names on the command line may have underscores) {
+  auto x = accepted({"--wal_adapter", "memory", "--cluster_id=a_b", "--zone", "c_d"});
+  CAF_CHECK_EQUAL(x.raft.cluster_id, "a_b");
+  CAF_CHECK_EQUAL(x.raft.zone, "c_d");
+}
+
+CAF_TEST(secrets and certificates without a mode that uses them are refused) {
+  for (const auto* option : {"--client-secret-file", "--accepted-client-secret-file", "--node-accepted-secret-file"})
+    refused({"--wal-adapter", "memory", option, "f"}, {"security.mode is disabled", "shared_secret"});
+  for (const auto* option : {"--authorities", "--pinned-certificate"})
+    refused({"--wal-adapter", "memory", option, "f"}, {"security.mode is disabled", "mutual_tls"});
+  refused({"--wal-adapter", "memory", "--certificate", "c", "--private-key", "k"}, {"no connection would use"});
+  accepted({"--wal-adapter", "memory", "--certificate", "c", "--private-key", "k", "--require-tls", "true"});
+}
+
 CAF_TEST(the command line selects the discovery) {
   const std::vector<std::string> base{"--wal-adapter", "memory"};
   auto plus = [&](std::vector<std::string> more) {
@@ -324,6 +346,8 @@ CAF_TEST(names in the configuration file may have underscores) {
 CAF_TEST(unknown names and empty values in the configuration file are refused) {
   options_file misspelt{"wal-adapter = memory\nraft-nodenam = n1\n"};
   refused({"--config", misspelt.path()}, {"raft-nodenam"});
+  options_file too_short{"wal-adapter = memory\n#\n \nxy\n"};
+  refused({"--config", too_short.path()}, {"\"xy\""});
   options_file empty{"wal-adapter = memory\nraft-port = 1\njoin =\n"};
   refused({"--config", empty.path()}, {"line 3: join", "empty"});
   options_file bare{"wal-adapter = memory\nenable-pre-vote\nkv-path\n"};
@@ -342,8 +366,9 @@ CAF_TEST(a setting that the configuration file has twice is refused) {
 }
 
 CAF_TEST(a value of the configuration file is read as it is written or refused) {
-  for (const std::string line : {"allow-unauthenticated-cluster =", "allow-unauthenticated-cluster = \"\"",
-                                 "zone = [a]1", "zone = [rack", "cluster-id = a#b", "cluster-id = \"a #b\""}) {
+  for (const std::string line :
+       {"allow-unauthenticated-cluster =", "allow-unauthenticated-cluster = \"\"", "allow-unauthenticated-cluster = {}",
+        "zone = [a]1", "zone = [rack", "cluster-id = a#b", "cluster-id = \"a #b\""}) {
     options_file file{"wal-adapter = memory\n" + line + "\nclient-rights = propose-and-read\n"};
     refused({"--config", file.path()}, {"line 2: " + line.substr(0, line.find(' '))});
   }
