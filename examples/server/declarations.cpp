@@ -113,9 +113,8 @@ std::string fault_of(const CLI::ConfigItem& item) {
   for (const auto& own : setting_options)
     if (kommander::detail::option_name(setting_of(own)) == item.name && own.option != "--" + item.name)
       return "has the name of the library: write \"" + std::string{own.option}.substr(2) + "\"";
-  if (item.inputs.empty() || std::ranges::any_of(item.inputs, [](const auto& x) {
-        return x.empty() || x == "{}";
-      })) // CLI11 would set a flag
+  auto is_empty = [](const std::string& value) { return value.empty() || value == "{}"; };
+  if (item.inputs.empty() || std::ranges::any_of(item.inputs, is_empty)) // CLI11 would set a flag
     return "has an empty value, perhaps from an unset variable: give a value, or remove the line";
   return {};
 }
