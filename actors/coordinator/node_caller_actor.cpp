@@ -5,6 +5,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/coordinator/founding_actor.hpp"
 #include "actors/peers/call_table.hpp"
 #include "actors/peers/remote_leaders.hpp"
 #include "actors/replicated/map_command.hpp"

@@ -330,7 +330,8 @@ CAF_TEST(a follower that refuses moved data serves nothing until a restart has d
   CAF_REQUIRE_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
   put_many(x, 40, "after");
   await_failure(x, follower, p1, "no room");
-  CAF_CHECK_EQUAL(x.nodes->call(follower, read_barrier{p1, read_policy::local}).error().code, status::errored);
+  auto read = x.nodes->call(follower, read_barrier{p1, read_policy::local});
+  CAF_CHECK_EQUAL(read.error().code, status::errored);
   x.watches[follower - 1]->refuse_import = false;
   restart(x, follower);
   x.check();

@@ -228,7 +228,10 @@ CAF_TEST(nodes with a secret accept only programs that know it) {
 }
 
 CAF_TEST(status goes on with another node and names partitions without a majority and the remedy) {
-  with_known_cluster(patient_options(2), [](cluster& servers, client&) {
+  auto options = patient_options(2);
+  options.arguments.emplace_back("--enable-check-quorum=false"); // n3 then still leads without a majority
+  with_known_cluster(options, [](cluster& servers, client&) {
+    output_of(servers, {"transfer", "1", "n3"});
     servers.kill(0);
     CAF_CHECK(eventually([&] { return has(run_ctl(servers, all, {"status"}).output, "n1 is down"); }));
     servers.kill(1);
@@ -245,7 +248,7 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
     auto json = output_of(servers, {"status", "--json"}, done, all);
     CAF_CHECK_EQUAL(json_at(json, "$.warnings[0].severe"), "1");
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[0].state"), "no majority");
-    // A majority is missing, so the outcome stays unknown.
+    // n3 appends the entry, but a majority is missing, so the outcome stays unknown.
     output_of(servers, {"propose", "1", "Said", "hello", "--timeout", "1"}, outcome_unknown, all);
     CAF_CHECK(has(output_of(servers, {"status"}, unreachable, {0, 1}), "no node answers"));
   });
