@@ -7,6 +7,7 @@
 #include <string>
 #include <thread>
 
+#include "kommander/call.hpp"
 #include "kommander/client.hpp"
 #include "tests/bench/report.hpp"
 
@@ -250,6 +251,10 @@ bool measure_split(caf::actor_system& system, const raft_actor& node, const std:
   std::chrono::duration<double> took = clock::now() - begun;
   std::this_thread::sleep_for(std::chrono::duration<double>{options.seconds});
   self->request(load, caf::infinite, end_writing{}).receive([](bool) {}, [](const caf::error&) {});
+  // This node may follow a partition, and then applies the last acknowledged writes a little later.
+  for (auto partition : {partition_id{1}, ended.partition})
+    if (auto read = call(node, read_barrier{partition}); !read)
+      std::fprintf(stderr, "%s\n", read.error().message.c_str());
   std::uint64_t lost = 0;
   std::uint64_t doubled = 0;
   {
