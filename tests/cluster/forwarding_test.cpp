@@ -22,6 +22,10 @@ std::string words_of(word_cluster& x, std::size_t number, const std::string& key
   return std::string{answer.answer.view()};
 }
 
+void three_replicas(raft_config& config) {
+  config.replication_factor = 3;
+}
+
 propose word_for(const std::string& key, const std::string& word) {
   return {.type = key, .payloads = word, .key_hash = route_key(key)};
 }
@@ -113,7 +117,6 @@ CAF_TEST(a request at each node reaches the next leader soon) {
 CAF_TEST(a request at a node without a replica reaches the next leader soon) {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     auto crashes = seed % 2 == 0;
-    auto three_replicas = [](raft_config& config) { config.replication_factor = 3; };
     word_cluster x{{.nodes = 5, .seed = seed, .adjust = three_replicas}};
     auto victim = x.leader_of(p);
     std::vector<std::size_t> outside;
@@ -138,8 +141,24 @@ CAF_TEST(a request at a node without a replica reaches the next leader soon) {
   }
 }
 
+CAF_TEST(a node without a replica finds the successor of a frozen leader that is still connected) {
+  word_cluster x{{.nodes = 5, .adjust = three_replicas}};
+  node_id frozen{x.leader_of(p)};
+  for (auto i : x.up())
+    CAF_REQUIRE_EQUAL(x.get<propose_result>(i, propose{p, "a", "."}).reason, "");
+  x.network->lose([=](const raft_message& message) { return message.from == frozen || message.to == frozen; });
+  auto begun = x.now();
+  std::vector<testing::pending_ptr<propose_result>> written;
+  for (auto i : x.up())
+    if (node_id{i} != frozen)
+      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+  for (const auto& each : written)
+    CAF_CHECK_EQUAL(x.await(each).reason, "");
+  CAF_CHECK(x.now() - begun < 3s); // virtual time; the request to the frozen node ends after 10 s
+  CAF_CHECK_EQUAL(words_of(x, frozen.value() % 5 + 1, "a").size(), 9u * 2);
+}
+
 CAF_TEST(requests without a session are not sent to a leader without a connection) {
-  auto three_replicas = [](raft_config& config) { config.replication_factor = 3; };
   word_cluster x{{.nodes = 5, .adjust = three_replicas}};
   auto victim = x.leader_of(p);
   for (auto i : x.up())

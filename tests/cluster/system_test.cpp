@@ -40,6 +40,13 @@ machine_handle spawn_mute(caf::actor_system& system) {
   });
 }
 
+/// Vaults on new disks, all with the faults of `watch`.
+testing::machine_maker vaults_with(const std::shared_ptr<vault_watch>& watch) {
+  return [watch](caf::actor_system& system, std::size_t) -> machine_handle {
+    return spawn_vault(system, std::make_shared<vault_disk>(), watch);
+  };
+}
+
 testing::cluster_options often_compacted() {
   testing::cluster_options options;
   options.adjust = [](raft_config& x) {
@@ -215,10 +222,7 @@ CAF_TEST(a joining node that cannot get a snapshot reports this at once) {
 CAF_TEST(a joining node reports a failed export at once and joins when the export works again) {
   for (auto partition : {one, zero}) {
     auto watch = std::make_shared<vault_watch>();
-    auto make = [&](caf::actor_system& system, std::size_t) -> machine_handle {
-      return spawn_vault(system, std::make_shared<vault_disk>(), watch);
-    };
-    testing::cluster nodes{make, often_compacted()};
+    testing::cluster nodes{vaults_with(watch), often_compacted()};
     nodes.start_all();
     fill(nodes, partition);
     watch->throw_at_export = true;
@@ -234,10 +238,7 @@ CAF_TEST(a joining node reports a failed export at once and joins when the expor
 
 CAF_TEST(a joining node does not wait for a snapshot from state machines that have all thrown) {
   auto watch = std::make_shared<vault_watch>();
-  auto make = [&](caf::actor_system& system, std::size_t) -> machine_handle {
-    return spawn_vault(system, std::make_shared<vault_disk>(), watch);
-  };
-  testing::cluster nodes{make, often_compacted()};
+  testing::cluster nodes{vaults_with(watch), often_compacted()};
   nodes.start_all();
   fill(nodes, one);
   nodes.check_replicas();
