@@ -358,7 +358,7 @@ enum class snapshot_progress : std::uint8_t {
   none = 0,              ///< The log has all entries that the peer needs.
   waiting = 1,           ///< The peer needs a snapshot, and the transfer has not begun.
   sending = 2,           ///< The transfer is in progress.
-  snapshot_required = 3, ///< The peer needs a snapshot, but the leader's state machine does not export its state.
+  snapshot_required = 3, ///< The peer needs a snapshot, but the leader's state machine exports none, or has failed.
 };
 
 std::string_view to_string(snapshot_progress x) noexcept;

@@ -249,4 +249,12 @@ CAF_TEST(a joining node does not wait for a snapshot from state machines that ha
   auto answer = join_of(nodes, number);
   CAF_CHECK_EQUAL(answer.code, status::snapshot_required);
   CAF_CHECK(answer.reason.find("snapshot of partition 1") != std::string::npos);
+  auto is_required = [](const peer_status& peer) { return peer.snapshot == snapshot_progress::snapshot_required; };
+  auto leader_says_it = [&] {
+    for (std::size_t each = 1; each < number; ++each)
+      if (std::ranges::any_of(status_of(nodes, each, one).peers, is_required))
+        return true;
+    return false;
+  };
+  nodes.wait_until(leader_says_it, "the leader's status says that the node gets no snapshot");
 }

@@ -400,7 +400,7 @@ private:
   void abort_import();
   void note_snapshot_required(bool required);
   void log_unknown_sender(node_id sender);
-  void describe_snapshot(node_id peer, peer_status& result) const;
+  void describe_snapshot(node_id peer, peer_status& result);
 
   // -- copies and restored logs -------------------------------------------------------------------------------------
 

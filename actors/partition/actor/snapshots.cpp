@@ -170,12 +170,12 @@ void partition_impl::note_snapshot_required(bool required) {
   snapshot_required_ = required;
 }
 
-void partition_impl::describe_snapshot(node_id peer, peer_status& result) const {
+void partition_impl::describe_snapshot(node_id peer, peer_status& result) {
   if (!core_.needs_snapshot(peer))
     return;
   auto sent = export_.sent_to(peer);
   result.snapshot_bytes = sent.value_or(0);
-  if (!exports() || (export_failed_ && !sent))
+  if (withholds_snapshots() && result.snapshot_bytes == 0)
     result.snapshot = snapshot_progress::snapshot_required;
   else
     result.snapshot = sent ? snapshot_progress::sending : snapshot_progress::waiting;
