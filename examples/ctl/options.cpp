@@ -98,7 +98,7 @@ void declare_connection(CLI::App& app, raw_options& raw, options& out) {
     ->option_text("HEX");
   app
     .add_option("--require-tls", security.require_tls,
-                "true or false (default: TLS beyond this machine, and with a pin)")
+                "true or false (default: TLS beyond this machine, and with authorities or a pin)")
     ->check(CLI::IsMember({"true", "false"}))
     ->envname("KOMMANDER_REQUIRE_TLS")
     ->group(group)
@@ -363,7 +363,8 @@ void apply(const raw_options& raw, options& out) {
   security.mode = !security.shared_secret_file.empty() ? auth_mode::shared_secret
                   : !security.certificate_file.empty() ? auth_mode::mutual_tls
                                                        : auth_mode::disabled;
-  if (!security.pinned_certificates.empty() && !security.require_tls) // a pin without TLS would check nothing
+  auto checks_nodes = !security.pinned_certificates.empty() || !security.authorities_file.empty();
+  if (checks_nodes && !security.require_tls) // without TLS, they would check nothing
     security.require_tls = true;
 }
 

@@ -194,9 +194,10 @@ CAF_TEST(dead members are removed and running ones leave) {
   });
 }
 
-CAF_TEST(a program with a pin does not talk to a node without TLS) {
+CAF_TEST(a program with a pin or with authorities does not talk to a node without TLS) {
   with_known_cluster(patient_options(1), [](cluster& servers, client&) {
     output_of(servers, {"status", "--pinned-certificate", std::string(64, 'a')}, unreachable);
+    CAF_CHECK(has(output_of(servers, {"status", "--authorities", "missing.pem"}, wrong_usage), "missing.pem"));
   });
 }
 
