@@ -55,6 +55,14 @@ struct open_request {
   bool tells_leader = true; ///< False if a `leader_check` has found another leader than `asked`.
 };
 
+/// Request that this node carries out, for itself or for another node.
+struct served_call {
+  node_id from;
+  partition_id partition;
+  call_id id;
+  bool is_own = false; ///< True if it is in `open_`, and did not come over a link.
+};
+
 template <class Reply>
 void give(reply_promise<Reply>& promise, node_reply&& reply) {
   promise.deliver(std::get<Reply>(std::move(reply)));
@@ -247,52 +255,60 @@ private:
     table_.sent(id, parts_.self);
     auto what = std::move(open.what);
     open.what = empty_like(what);
-    carry_out(parts_.self, partition, std::move(what),
-              [this, id](node_reply&& reply) { finish(id, std::move(reply)); });
+    carry_out({parts_.self, {}, id, true}, partition, std::move(what));
   }
 
-  /// Passes the request of node `from` to `partition`, or to this node's own actor, and the answer to `next`.
-  template <class Continue>
-  void carry_out(node_id from, const partition_actor& partition, node_request what, Continue next) {
+  void end_call(const served_call& call, node_reply&& reply) {
+    if (call.is_own)
+      return finish(call.id, std::move(reply));
+    table_.served(call.from, call.id);
+    send_answer(call, reply);
+  }
+
+  /// Passes a request to `partition`, or to this node's own actor, and answers the call.
+  void carry_out(const served_call& call, const partition_actor& partition, node_request what) {
     auto ended = empty_like(what);
     std::visit(
       [&]<class Request>(Request& content) {
         if constexpr (std::is_same_v<Request, member_request>)
-          next(refusal_of(ended, status::invalid_argument, {}, "the request is not for a partition"));
+          end_call(call, refusal_of(ended, status::invalid_argument, {}, "the request is not for a partition"));
         else if constexpr (
           std::is_same_v<
             Request,
             leader_load_request> || std::is_same_v<Request, progress_request> || std::is_same_v<Request, status_request>)
-          ask_node(ended, std::move(content), next);
+          ask_node(call, ended, std::move(content));
         else if constexpr (std::is_same_v<Request, founding_request>)
-          ask_node(ended, founding_call{from, std::move(content)}, next);
+          ask_node(call, ended, founding_call{call.from, std::move(content)});
         else if constexpr (std::is_same_v<Request, forwarded_request>)
-          answer_for_application(partition, std::move(content), next);
+          answer_for_application(call, partition, std::move(content));
         else
           request(partition, caf::infinite, std::move(content))
-            .then([next](reply_of<Request>& reply) { next(node_reply{std::move(reply)}); },
-                  [next, ended](const caf::error&) {
-                    next(refusal_of(ended, status::replication_failed, {}, "the partition has ended on its leader"));
+            .then([this, call](reply_of<Request>& reply) { end_call(call, std::move(reply)); },
+                  [this, call, ended](const caf::error&) {
+                    end_call(
+                      call, refusal_of(ended, status::replication_failed, {}, "the partition has ended on its leader"));
                   });
       },
       what);
   }
 
   /// Carries out a request that another node has forwarded, or this one. The raft actor charges proposals to its budget.
-  template <class Continue>
-  void answer_for_application(const partition_actor& partition, forwarded_request forwarded, Continue next) {
-    auto ended = [next](const caf::error&) {
-      next(forwarded_reply{status::replication_failed, {}, "the node that leads the partition has ended", {}});
+  void answer_for_application(const served_call& call, const partition_actor& partition, forwarded_request forwarded) {
+    auto ended = [this, call](const caf::error&) {
+      end_call(call,
+               forwarded_reply{status::replication_failed, {}, "the node that leads the partition has ended", {}});
     };
     auto carry = [&]<class Request>(Request& what) {
-      auto answered = [this, next](application_answer_to<Request>& answer) { next(reply_with(std::move(answer))); };
+      auto answered = [this, call](application_answer_to<Request>& result) {
+        end_call(call, reply_with(std::move(result)));
+      };
       what.forward = false;
       if constexpr (std::is_same_v<Request, query>)
         request(partition, caf::infinite, std::move(what)).then(answered, ended);
       else if (auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node))
         request(caf::actor_cast<log_actor>(node), caf::infinite, std::move(what)).then(answered, ended);
       else
-        next(forwarded_reply{status::stopping, {}, "the node is stopping", {}});
+        end_call(call, forwarded_reply{status::stopping, {}, "the node is stopping", {}});
     };
     std::visit(carry, forwarded.what);
   }
@@ -313,20 +329,16 @@ private:
     return reply;
   }
 
-  template <class Request, class Continue>
-  void ask_node(const node_request& kind, Request what, Continue next) {
-    auto ended = [next, kind] { next(refusal_of(kind, status::stopping, {}, "the node is stopping")); };
+  template <class Request>
+  void ask_node(const served_call& call, const node_request& kind, Request what) {
+    auto ended = [this, call, kind] { end_call(call, refusal_of(kind, status::stopping, {}, "the node is stopping")); };
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (!node)
       return ended();
-    auto answered = [next](auto& reply) { next(node_reply{std::move(reply)}); };
-    auto failed = [ended](const caf::error&) { ended(); };
-    if constexpr (std::is_same_v<Request, founding_call>)
-      request(caf::actor_cast<node_source>(node), caf::infinite, std::move(what))
-        .then([answered](founding_reply& reply) { answered(reply); }, failed);
-    else
-      request(caf::actor_cast<node_source>(node), caf::infinite, std::move(what))
-        .then([answered](reply_of<Request>& reply) { answered(reply); }, failed);
+    using reply_type = reply_of<std::conditional_t<std::is_same_v<Request, founding_call>, founding_request, Request>>;
+    request(caf::actor_cast<node_source>(node), caf::infinite, std::move(what))
+      .then([this, call](reply_type& reply) { end_call(call, std::move(reply)); },
+            [ended](const caf::error&) { ended(); });
   }
 
   void refuse(call_id id, status code, std::string reason) {
@@ -371,83 +383,78 @@ private:
         on_answer(calls.from, *answer);
   }
 
-  void on_call(node_id from, partition_id partition, const node_call& call) {
-    auto what = decode_node_request(call.body.compacted());
+  void on_call(node_id from, partition_id partition, const node_call& received) {
+    auto what = decode_node_request(received.body.compacted());
     if (!what || partition_of(*what) != partition)
       return log_invalid(from, "a call");
-    call_id id{call.id};
-    auto answer = [=, this](const node_reply& reply) { send_answer(from, partition, id, reply); };
+    served_call call{from, partition, call_id{received.id}};
     auto is_for_all = std::holds_alternative<member_request>(*what) || std::holds_alternative<founding_request>(*what);
     if (!is_for_all && !parts_.links->is_member(from))
-      return answer(refusal_of(*what, status::unauthorized, {},
-                               parts_.links->short_name(from) + " is not a member of the cluster"));
-    switch (table_.admit(from, id, now())) {
+      return send_answer(call, refusal_of(*what, status::unauthorized, {},
+                                          parts_.links->short_name(from) + " is not a member of the cluster"));
+    switch (table_.admit(from, call.id, now())) {
       case call_table::admission::repeated: return;
       case call_table::admission::refused:
-        return answer(refusal_of(*what, status::proposal_queue_full, {},
-                                 parts_.links->short_name(from) + " has too many open requests at "
-                                   + parts_.links->short_name(parts_.self)));
+        return send_answer(call, refusal_of(*what, status::proposal_queue_full, {},
+                                            parts_.links->short_name(from) + " has too many open requests at "
+                                              + parts_.links->short_name(parts_.self)));
       case call_table::admission::admitted: break;
     }
-    auto end = [=, this](const node_reply& reply) {
-      table_.served(from, id);
-      answer(reply);
-    };
     if (auto* step = std::get_if<member_request>(&*what))
-      return pass_on(from, std::move(*step), end);
+      return pass_on(call, std::move(*step));
     if (auto served_by = parts_.routes->find(partition); served_by || is_for_node(*what))
-      carry_out(from, served_by, std::move(*what), end);
+      carry_out(call, served_by, std::move(*what));
     else
-      end(
-        refusal_of(*what, status::unknown_partition, {},
-                   "partition " + to_string(partition) + " does not run on " + parts_.links->short_name(parts_.self)));
+      end_call(call, refusal_of(*what, status::unknown_partition, {},
+                                "partition " + to_string(partition) + " does not run on "
+                                  + parts_.links->short_name(parts_.self)));
   }
 
   /// Passes a request of a node about itself to the leader of partition 0. The node need not be a member.
-  template <class Continue>
-  void pass_on(node_id from, member_request what, Continue next) {
+  void pass_on(const served_call& call, member_request what) {
+    auto from = call.from;
     auto command = decode_map_command(what.change);
     auto* step = command ? std::get_if<member_change>(&*command) : nullptr;
     auto is_own = step != nullptr && step->node == from
                   && (step->what == member_step::join || step->what == member_step::stay
                       || (step->what == member_step::leave && !step->evicted));
     if (!is_own)
-      return next(
+      return end_call(
+        call,
         control_result{status::unauthorized, {}, {}, "a node can only request that it joins, leaves or stays itself"});
     auto namesake = parts_.links->with_disk(without_disk(from));
     auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.node);
     if (step->what != member_step::join || namesake == from || !parts_.links->is_member(namesake) || !node)
-      return propose_step(std::move(what.change), next);
+      return propose_step(call, std::move(what.change));
     replacement_question question{namesake, step->address};
     request(caf::actor_cast<node_source>(node), caf::infinite, std::move(question))
       .then(
         [=, this, step = *step](const replacement_permission& permission) mutable {
           step.replaces = permission.given ? namesake : node_id{};
-          propose_step(encode(map_command{std::move(step)}), next);
+          propose_step(call, encode(map_command{std::move(step)}));
         },
-        [next](const caf::error&) {
-          next(control_result{status::stopping, {}, {}, "this node is stopping"});
+        [this, call](const caf::error&) {
+          end_call(call, control_result{status::stopping, {}, {}, "this node is stopping"});
         });
   }
 
-  template <class Continue>
-  void propose_step(bytes change, Continue next) {
+  void propose_step(const served_call& call, bytes change) {
     request(caf::actor_cast<node_caller_actor>(this), caf::infinite,
             control_proposal{system_partition, std::move(change)})
-      .then([next](control_result& result) { next(node_reply{std::move(result)}); },
-            [next](const caf::error&) {
-              next(control_result{status::stopping, {}, {}, "this node is stopping"});
+      .then([this, call](control_result& result) { end_call(call, std::move(result)); },
+            [this, call](const caf::error&) {
+              end_call(call, control_result{status::stopping, {}, {}, "this node is stopping"});
             });
   }
 
-  void send_answer(node_id to, partition_id partition, call_id id, const node_reply& reply) {
-    auto link = parts_.links->find(to);
+  void send_answer(const served_call& call, const node_reply& reply) {
+    auto link = parts_.links->find(call.from);
     if (!link)
       return;
     auto body = encode(reply);
     if (body.size() > parts_.body_bytes_max)
       body = shortened(reply, body.size(), parts_.body_bytes_max);
-    send(link, link_send{{message(partition, to, node_answer{id.value(), std::move(body)})}});
+    send(link, link_send{{message(call.partition, call.from, node_answer{call.id.value(), std::move(body)})}});
   }
 
   void log_invalid(node_id from, const char* what) {
