@@ -13,7 +13,6 @@ function(kommander_example name)
   kommander_compile_together(${name} MOST 20)
 endfunction()
 
-# First, because it takes longest: the other programs then compile beside it.
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
                   ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
                   ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
@@ -29,8 +28,15 @@ kommander_compile_together(kommander_kv)
 kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
 
 kommander_example(replicate replicate.cpp COLD LINK CLI11::CLI11)
-kommander_example(kommander-server server/main.cpp server/declarations.cpp server/options.cpp server/ledger.cpp server/log_file.cpp
-                  server/service.cpp LINK kommander_allocator kommander_kv CLI11::CLI11 spdlog::spdlog xxHash::xxhash)
+
+# The server's options are a library, so that only they are COLD: CLI11 takes long to optimize.
+add_library(kommander_server_options STATIC server/declarations.cpp server/options.cpp)
+target_link_libraries(kommander_server_options PRIVATE kommander_flags kommander::kommander CLI11::CLI11)
+target_compile_definitions(kommander_server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
+kommander_compile_as(kommander_server_options actor COLD)
+kommander_compile_together(kommander_server_options)
+kommander_example(kommander-server server/main.cpp server/ledger.cpp server/log_file.cpp server/service.cpp
+                  LINK kommander_allocator kommander_kv kommander_server_options spdlog::spdlog xxHash::xxhash)
 # With libsystemd, the server tells systemd when it is ready.
 find_path(systemd_INCLUDE_DIR systemd/sd-daemon.h)
 find_library(systemd_LIBRARY systemd)

@@ -30,7 +30,7 @@ names="n1 n2 n3"
 
 install_packages
 configure release
-build release hello kv kommander-server kommanderctl replicate
+build release hello kv kommander-server replicate
 programs="$root/build/release/examples"
 
 scratch=$(mktemp -d) || exit 1
@@ -229,6 +229,8 @@ sed 's/^\([0-9]*\) \([0-9]*\) \([0-9]*\) \(.*\)/    partition \1: \3 lines up to
 for name in $names; do
   check "$name has each acknowledged line" holds_all "$name"
 done
+say "The command line tool, which the steps above do not need:"
+build release kommanderctl
 if [ -n "$stay" ] && [ "$failed" -eq 0 ]; then
   say "The cluster runs until Ctrl-C. Each node shows all of it:"
   for name in $names; do
