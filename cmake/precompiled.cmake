@@ -55,5 +55,8 @@ foreach(kind core actor core_test actor_test)
 endforeach()
 add_library(kommander_unoptimized INTERFACE)
 target_compile_options(kommander_unoptimized INTERFACE -O0)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # no function for each use of std::move and std::forward
+  target_compile_options(kommander_unoptimized INTERFACE -ffold-simple-inlines)
+endif()
 target_link_libraries(kommander_as_core_test INTERFACE kommander_unoptimized)
 target_link_libraries(kommander_as_actor_test INTERFACE kommander_unoptimized)

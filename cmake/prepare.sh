@@ -66,10 +66,12 @@ configure() {
   ! grep -q 'require your cache to be deleted' "$log" || configure "$1"
 }
 
-# build <preset> <target>...: with Ninja's own progress.
+# build <preset> <target>...: with Ninja's own progress. One job for each processor: Ninja's additional job makes the
+# compilers take each other's caches.
 build() {
   preset=$1
   shift
   say "Building in build/$preset"
-  cmake --build "$root/build/$preset" --target "$@" || die "The build failed; the lines above say where."
+  cmake --build "$root/build/$preset" --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" --target "$@" \
+    || die "The build failed; the lines above say where."
 }

@@ -11,7 +11,21 @@
 #include <string>
 #include <unordered_set>
 
+#include "tests/support/test_case.hpp"
+
 namespace {
+
+class function_case final : public caf::test::test {
+public:
+  function_case(const char* name, bool disabled, void (*run)()) : test{name, disabled}, run_{run} {}
+
+  void run_test_impl() override {
+    run_();
+  }
+
+private:
+  void (*run_)();
+};
 
 /// Writes the standard error stream in whole lines, and the line of a passed check only once. caf-test shows failed
 /// checks only together with passed ones, and some tests pass millions.
@@ -45,3 +59,7 @@ private:
 [[maybe_unused]] const auto* const replaced_buffer = std::cerr.rdbuf(new report_lines);
 
 } // namespace
+
+void kommander::test::add_case(const char* suite, const char* name, bool disabled, void (*run)()) {
+  caf::test::engine::add(suite, std::make_unique<function_case>(name, disabled, run));
+}

@@ -11,7 +11,7 @@ add_custom_command(
   COMMAND awk "/^```cpp/ { on = 1; next } /^```/ { on = 0; print \"\" } on" "${reference}" > "${reference_examples}"
   DEPENDS "${reference}"
   VERBATIM)
-kommander_tests(reference_examples SOURCES reference_test.cpp "${reference_examples}" LINK kommander)
+kommander_tests(reference_examples SOURCES reference_test.cpp "${reference_examples}" LINK kommander SINGLE_FILES)
 target_include_directories(test-reference_examples PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 
 if(NOT TARGET kommander-server)

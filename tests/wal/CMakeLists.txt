@@ -4,6 +4,6 @@ kommander_tests(wal_parts SOURCES record_test.cpp directory_test.cpp shared_memo
                 flipped_bits_test.cpp log_files_test.cpp flush_rate_limiter_test.cpp segment_crash_test.cpp
                 segment_files_test.cpp sqlite_compaction_test.cpp sqlite_crash_test.cpp sqlite_open_test.cpp
                 LINK kommander_core)
-kommander_tests(record_fuzz OPTIMIZED SOURCES record_fuzz_test.cpp LINK kommander_core)
+kommander_tests(record_fuzz OPTIMIZED SOURCES record_fuzz_test.cpp LINK kommander_core SINGLE_FILES)
 kommander_tests(wal_crash_matrix SOURCES crash_matrix_test.cpp LINK kommander_core READS_CHECKOUT
                 TIMEOUT 600)
