@@ -8,6 +8,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/wal_scheduler/group_gatherer.hpp"
 #include "actors/wal_scheduler/poll_budget.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "kommander/detail/turn.hpp"
@@ -22,6 +23,10 @@ struct group_answer {
   write_sequence last;
   wal_write_client client;
 };
+
+time_point steady_now() {
+  return local_time(std::chrono::steady_clock::now());
+}
 
 class wal_writer_impl final : public wal_writer::base {
 public:
@@ -63,9 +68,19 @@ private:
     if (waiting_.size() < options_.group_partitions_max && options_.linger > std::chrono::milliseconds{0}) {
       if (!std::exchange(lingers_, true))
         delayed_send(this, options_.linger, wal_flush{});
-    } else if (!flush_sent_ && cafx::mailbox_is_empty(this)) {
+    } else if (!flush_sent_ && cafx::mailbox_is_empty(this) && !yield_brings_message()) {
       flush_and_poll();
     }
+  }
+
+  /// Lets other threads add writes to the group. True if a message has come. Its handler then writes the group.
+  bool yield_brings_message() {
+    auto begun = steady_now();
+    if (!options_.detached || !gatherer_.yields(waiting_.size(), begun))
+      return false;
+    std::this_thread::yield();
+    gatherer_.yielded(begun, steady_now());
+    return !cafx::mailbox_is_empty(this);
   }
 
   /// Runs an operation after all waiting writes. Returns the reason of its failure; empty: success.
@@ -127,6 +142,7 @@ private:
     std::vector<partition_write> group;
     std::map<partition_id, group_answer> answers;
     take_group(group, answers);
+    gatherer_.wrote(group.size());
     if (!group.empty())
       write(group, answers);
     if (!waiting_.empty()) {
@@ -138,7 +154,6 @@ private:
   /// Writes a group, and waits for the next message for a short time without sleeping. Other threads get the processor first.
   void flush_and_poll() {
     flush();
-    auto steady_now = [] { return local_time(std::chrono::steady_clock::now()); };
     auto begun = steady_now();
     auto end = polls_.end_of_poll(begun);
     if (!options_.detached || end == begun || !cafx::mailbox_is_empty(this))
@@ -222,6 +237,7 @@ private:
   wal_writer_options options_;
   slow_operation_log slow_;
   poll_budget polls_{options_.poll_time};
+  group_gatherer gatherer_{options_.group_partitions_max};
   std::deque<wal_write> waiting_;
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
   bool flush_sent_ = false;

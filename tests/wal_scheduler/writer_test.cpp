@@ -473,3 +473,34 @@ CAF_TEST(a writer that has ended writes nothing and releases the log) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+// -- real threads --------------------------------------------------------------------------------------------------
+
+CAF_TEST(a writer that yields before a sync writes its group although no further write comes) {
+  caf::actor_system_config settings;
+  caf::actor_system system{settings};
+  caf::scoped_actor self{system};
+  auto log = std::make_shared<scripted_wal>();
+  auto writer = spawn_wal_writer(system, log);
+  auto send = [&](std::uint64_t partition) {
+    wal_write message{{}, write_sequence{1}, caf::actor_cast<wal_write_client>(self)};
+    message.work.partition = partition_id{partition};
+    message.work.entries.push_back(make_entry(1, 1, 10));
+    caf::anon_send(writer, std::move(message));
+  };
+  // Each group causes the next 40 writes, so the second group is large and the third one yields.
+  log->before_write = [&](const group&) {
+    for (std::uint64_t i = 0; log->groups.size() < 3 && i < 40; ++i)
+      send(log->groups.size() * 100 + i);
+    return std::nullopt;
+  };
+  send(1);
+  auto answered = 0;
+  for (auto waits = true; waits && answered < 81;)
+    self->receive([&](const wal_written&) { ++answered; },
+                  caf::after(std::chrono::seconds{20}) >> [&] { waits = false; });
+  CAF_CHECK_EQUAL(answered, 81);
+  self->send_exit(writer, caf::exit_reason::user_shutdown);
+  self->wait_for(writer);
+  CAF_CHECK_EQUAL(log->groups.size(), 3u);
+}
