@@ -159,6 +159,7 @@ void node_impl::on_exit() {
   partitions_.clear();
   dropped_machines_.clear();
   leaving_.clear();
+  unrouted_.clear();
   listeners_.clear();
   parts_.machines.clear();
   parts_.factory = nullptr;

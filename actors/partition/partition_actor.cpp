@@ -402,7 +402,7 @@ void partition_impl::fail(std::string reason) {
 }
 
 partition_actor spawn_partition(caf::actor_system& system, partition_parts parts) {
-  return system.spawn<partition_impl>(std::move(parts));
+  return system.spawn<partition_impl, caf::lazy_init>(std::move(parts));
 }
 
 } // namespace kommander

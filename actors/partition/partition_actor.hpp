@@ -130,7 +130,7 @@ queue_cost cost_of(const propose_batch& request) noexcept;
 /// Cost of a decision or a checkpoint.
 inline constexpr queue_cost small_request{1, 64};
 
-/// Starts a partition. It takes part in Raft at once, and begins to deliver the committed entries.
+/// Makes a partition. With its first message, it begins to take part in Raft and to deliver the committed entries.
 partition_actor spawn_partition(caf::actor_system& system, partition_parts parts);
 
 } // namespace kommander

@@ -1,5 +1,5 @@
 // Leaders without an election timeout: the first ones of a cluster, and the successors of a node that stops. The
-// election timeouts here are longer than all waits of the tests.
+// election timeouts here are longer than all waits of the tests, except in the test of the default settings.
 #define CAF_SUITE cluster_handover
 #include <caf/test/unit_test.hpp>
 
@@ -72,6 +72,30 @@ CAF_TEST(a new cluster accepts writes although a member starts late) {
     CAF_REQUIRE(cluster.start(last).ok());
     write_to_all(cluster, "first");
     cluster.check_replicas();
+  }
+}
+
+CAF_TEST(a new cluster with default settings accepts writes within a second of virtual time after the last start) {
+  for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+    auto options = options_of(seed, 2 + seed % 4);
+    options.partitions = 16;
+    options.adjust = [](raft_config& x) {
+      raft_config defaults;
+      x.heartbeat_interval = defaults.heartbeat_interval;
+      x.check_leader_interval = defaults.check_leader_interval;
+      x.start_election_timeout = defaults.start_election_timeout;
+      x.end_election_timeout = defaults.end_election_timeout;
+      x.disk_number.reset(); // the members must found the cluster
+    };
+    virtual_cluster cluster{options};
+    for (std::size_t i = 1; i <= options.nodes; ++i) {
+      cluster.scheduler.run_for(seed % 3 * (seed * i * 77ms % 900ms));
+      CAF_REQUIRE(cluster.start(1 + (i + seed / 4) % options.nodes).ok());
+    }
+    auto begun = cluster.now();
+    for (std::uint64_t id = 1; id <= options.partitions; ++id)
+      CAF_CHECK(cluster.call(1 + id % options.nodes, propose{partition_id{id}, "t", "first"}).ok());
+    CAF_CHECK_LESS((cluster.now() - begun).count(), 1000);
   }
 }
 

@@ -39,6 +39,7 @@ void node_impl::start_partition(partition_id id, recovered_partition found) {
   running started{{}, parts.proposals, divisible, drops};
   started.actor = watch(spawn_partition(system(), std::move(parts)));
   addresses_.emplace(started.actor.address(), id);
+  unrouted_.push_back(started.actor);
   partitions_.emplace(id, std::move(started));
   routes_are_old_ = true;
 }
@@ -98,7 +99,8 @@ void node_impl::start_failed(partition_id id, const std::string& reason) {
   hosting_.ended(id);
 }
 
-/// Called once for several changes, because each call copies the table.
+/// Called once for several changes, because each call copies the table. New partitions begin only now: without a route,
+/// they would lose the answers to their first messages, and wait for a timeout.
 void node_impl::publish_routes() {
   if (!std::exchange(routes_are_old_, false) || phase_ != node_phase::running)
     return;
@@ -106,6 +108,8 @@ void node_impl::publish_routes() {
   for (const auto& [id, partition] : partitions_)
     table.emplace_hint(table.end(), id, partition.actor);
   parts_.routes->set(std::move(table));
+  for (const auto& partition : std::exchange(unrouted_, {}))
+    send(partition, partition_tick{});
 }
 
 // -- the map ------------------------------------------------------------------------------------------------------

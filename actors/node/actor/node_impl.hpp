@@ -358,6 +358,7 @@ private:
   std::map<caf::actor_addr, partition_id> addresses_;     ///< Running and leaving partitions.
   std::size_t recovering_ = 0;                            ///< Number of logs that are being read to start partitions.
   std::set<partition_id> loading_votes_;                  ///< Ending partitions with a log that is being read.
+  std::vector<partition_actor> unrouted_;                 ///< New partitions, which wait for their first message.
   bool routes_are_old_ = false;
   ticker_actor ticker_;
   node_caller_actor caller_;
