@@ -28,15 +28,6 @@ std::string describe(const link_settings& settings) {
 /// Maximum messages that the link collects while its mailbox contains more of them.
 constexpr std::size_t gathered_messages_max = 512;
 
-/// Time without a connection after which the log has a warning.
-constexpr std::chrono::seconds problem_time_min{5};
-
-/// Time without a connection after which the side that waits also dials.
-constexpr std::chrono::seconds call_delay{1};
-
-/// Minimum time between two log lines on the same lasting problem.
-constexpr std::chrono::minutes problem_log_interval{1};
-
 /// Maximum number of different refusals in the log in that time.
 constexpr std::size_t told_refusals_max = 4;
 
@@ -87,6 +78,7 @@ private:
   void flush();
   void greet(frame_kind kind);
   void send_frame(frame_kind kind, outgoing_body content = {});
+  void send_hello();
 
   void on_frame(const frame& received);
   void on_new_card(const frame& received);
@@ -107,6 +99,7 @@ private:
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
   connected_peer peer_;
+  frame hello_;
   scribe_handle connection_; ///< Set on the dialing side only.
   std::minstd_rand random_{std::random_device{}()};
   std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
@@ -403,11 +396,17 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   ++counters_.frames_sent;
   counters_.sent_bytes += next.body.size();
   spoke_ = now();
-  // Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
-  if (kind == frame_kind::hello)
-    return cafx::enqueue(remote_, settings_.gateway, caf::make_message(std::move(next)), context());
+  if (kind == frame_kind::hello) {
+    hello_ = std::move(next);
+    return send_hello();
+  }
   if (auto connection = settings_.access.state->connections.find_node(remote_->node(), connection_.get()))
     connection->send_packet(packets_.pack(remote_->id(), next));
+}
+
+/// Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
+void peer_link_impl::send_hello() {
+  cafx::enqueue(remote_, settings_.gateway, caf::make_message(hello_), context());
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------
@@ -562,6 +561,8 @@ void peer_link_impl::on_tick() {
     dial();
   }
   check_silence();
+  if (phase_ == phase::greeting)
+    send_hello(); // if both sides dial, CAF may change the connection without notice, and lose the hello
   if (phase_ == phase::up && own_card().renewals != shown_renewals_)
     greet(frame_kind::welcome);
   if (phase_ == phase::up && (session_.ack_is_owed() || t - spoke_ >= keepalive_interval))

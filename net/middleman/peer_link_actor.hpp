@@ -48,6 +48,15 @@ inline constexpr std::chrono::milliseconds link_tick{250};
 /// Another process in the name of a peer replaces it only after this silence.
 inline constexpr std::chrono::milliseconds takeover_timeout{3000};
 
+/// Time without a connection after which the log has a warning.
+inline constexpr std::chrono::seconds problem_time_min{5};
+
+/// Time without a connection after which the side that waits also dials.
+inline constexpr std::chrono::seconds call_delay{1};
+
+/// Minimum time between two log lines on the same lasting problem.
+inline constexpr std::chrono::minutes problem_log_interval{1};
+
 } // namespace kommander::net
 
 KOMMANDER_LOCAL_MESSAGE(20'510, kommander::net::tick_link)

@@ -100,7 +100,10 @@ CAF_TEST(a peer that never answers a hello is called again with another epoch) {
   peer.accept();
   auto first = peer.read_frame();
   CAF_REQUIRE(first.kind == net::frame_kind::hello);
-  CAF_CHECK(peer.read_frame().kind == net::frame_kind::refusal); // which stands for the end of the connection
+  auto next = peer.read_frame();
+  while (next.kind == net::frame_kind::hello && next.epoch == first.epoch)
+    next = peer.read_frame();
+  CAF_CHECK(next.kind == net::frame_kind::refusal); // which stands for the end of the connection
   peer.accept();
   auto second = peer.read_frame();
   CAF_REQUIRE(second.kind == net::frame_kind::hello);
@@ -109,6 +112,18 @@ CAF_TEST(a peer that never answers a hello is called again with another epoch) {
   CAF_CHECK(one.await(node_3, [](const link_status& x) { return x.frames_refused == 1; }));
   CAF_CHECK(!one.status(node_3).connected);
   check_other_link();
+}
+
+CAF_TEST(a lost hello is repeated on its connection) {
+  test_node patient{node_1, 0, "test", [](transport_context& x) { x.handshake_timeout = patience; }};
+  patient.open_link(peer.info());
+  peer.accept();
+  auto first = peer.read_frame();
+  auto second = peer.read_frame();
+  CAF_REQUIRE(second.kind == net::frame_kind::hello);
+  CAF_CHECK(second.epoch == first.epoch && second.sequence == 1 && second.body == first.body);
+  peer.welcome(second);
+  CAF_CHECK(patient.await_connected(node_3));
 }
 
 CAF_TEST(shutdown does not wait for a peer that does not read) {
