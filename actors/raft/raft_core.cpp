@@ -56,6 +56,7 @@ void raft_core::step(const raft_message& message) {
     return;
   }
   repeat_vote_request(message);
+  greet_new_replica(message);
   if (!concerns_quarantine(message)) {
     if (message.term < state_.current_term) {
       answer_stale(message);

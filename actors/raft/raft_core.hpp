@@ -430,6 +430,7 @@ private:
   [[nodiscard]] bool is_new_group() const noexcept;
   bool wait_for_turn();
   void repeat_vote_request(const raft_message& message);
+  void greet_new_replica(const raft_message& message);
   [[nodiscard]] time_point role_deadline() const noexcept;
   void become_follower(raft_term term, node_id leader);
   void become_leader();

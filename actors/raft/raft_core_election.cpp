@@ -194,6 +194,14 @@ void raft_core::repeat_vote_request(const raft_message& message) {
     ask_for_vote(message.from);
 }
 
+/// A replica that begins after the first election has missed the leader's messages. It need not wait for the next ones.
+void raft_core::greet_new_replica(const raft_message& message) {
+  auto* self = std::get_if<leader>(&role_);
+  const auto* call = std::get_if<heartbeat_reply>(&message.body);
+  if (self != nullptr && call != nullptr && call->round == 0 && !message.term && self->peers.contains(message.from))
+    send_heartbeat(*self, message.from, self->peers.at(message.from));
+}
+
 std::vector<node_id> raft_core::awaited() const {
   std::vector<node_id> result;
   if (const auto* votes = ballot_of(role_))

@@ -206,6 +206,16 @@ CAF_TEST(a node that is no voter never campaigns) {
   CAF_CHECK(x.core.next_deadline() == time_point::max());
 }
 
+CAF_TEST(a new replica that begins after the first election gets a heartbeat at once) {
+  owner x{options_for({1, 2, 3})};
+  x.lead();
+  x.carry_out();
+  x.receive(3, 0, heartbeat_reply{});
+  auto sent = x.carry_out();
+  CAF_REQUIRE_EQUAL(sent.size(), 1u);
+  CAF_CHECK(sent.front().to == node_id{3} && std::holds_alternative<heartbeat>(sent.front().body));
+}
+
 CAF_TEST(a change that cannot be committed is answered in time) {
   owner x{options_for({1, 2, 3})};
   x.lead();
