@@ -17,20 +17,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-std::string name_of(const link_settings& settings, node_id id) {
-  return settings.context.name_of ? settings.context.name_of(id) : "node " + to_string(id);
-}
-
-std::string describe(const link_settings& settings) {
-  return name_of(settings, settings.peer.id) + " at " + to_string(settings.peer.address);
-}
-
-/// Maximum messages that the link collects while its mailbox contains more of them.
-constexpr std::size_t gathered_messages_max = 512;
-
-/// Maximum number of different refusals in the log in that time.
-constexpr std::size_t told_refusals_max = 4;
-
 enum class phase : std::uint8_t {
   down,      ///< The dialing side waits for its next attempt, the other side for a connection.
   resolving, ///< The resolver looks up the peer's host name.
@@ -55,6 +41,10 @@ private:
 
   [[nodiscard]] time_point now() {
     return clock().now();
+  }
+
+  [[nodiscard]] bool has_carrier() const {
+    return carrier_ && settings_.access.state->connections.find_node(remote_->node(), carrier_.get()) == carrier_;
   }
 
   void dial();
@@ -101,6 +91,7 @@ private:
   connected_peer peer_;
   frame hello_;
   scribe_handle connection_; ///< Set on the dialing side only.
+  scribe_handle carrier_;    ///< The connection with which the link has come up. Set on both sides.
   std::minstd_rand random_{std::random_device{}()};
   std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
   milliseconds pause_;
@@ -138,7 +129,9 @@ peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings
 peer_link_impl::behavior_type peer_link_impl::make_behavior() {
   cafx::use_library_handlers(this);
   set_down_handler([this](caf::down_msg& message) {
-    if (remote_ && message.source == caf::actor_cast<caf::actor_addr>(remote_)) {
+    // CAF 0.17 cleans up late after a connection, and can then end the handle of the next one. Frames do not need it.
+    auto is_mistaken = message.reason == caf::exit_reason::remote_link_unreachable && has_carrier();
+    if (remote_ && message.source == caf::actor_cast<caf::actor_addr>(remote_) && !is_mistaken) {
       // CAF never revives this handle. The next connection provides a new one.
       remote_ = nullptr;
       go_down("the connection was lost");
@@ -227,6 +220,7 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
 
 void peer_link_impl::come_up() {
   phase_ = phase::up;
+  carrier_ = settings_.access.state->connections.find_node(remote_->node(), connection_.get());
   pause_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
   next_problem_log_ = {};
@@ -339,6 +333,7 @@ void peer_link_impl::learn_address(const frame& received) {
 
 /// Ends the connection, on either side.
 void peer_link_impl::hang_up() {
+  carrier_ = nullptr;
   if (connection_) {
     connection_->cut();
     connection_ = nullptr;
@@ -573,7 +568,9 @@ void peer_link_impl::on_tick() {
 void peer_link_impl::check_silence() {
   auto silence = std::chrono::duration_cast<milliseconds>(now() - heard_);
   auto waited = std::to_string(silence.count()) + " ms";
-  if (phase_ == phase::up && silence > link_timeout)
+  if (phase_ == phase::up && !has_carrier())
+    go_down("the connection was lost");
+  else if (phase_ == phase::up && silence > link_timeout)
     go_down("no frame has arrived for " + waited);
   else if (phase_ == phase::greeting && silence > settings_.context.handshake_timeout)
     go_down("it accepts connections, but has not answered for " + waited);

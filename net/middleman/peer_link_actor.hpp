@@ -57,6 +57,22 @@ inline constexpr std::chrono::seconds call_delay{1};
 /// Minimum time between two log lines on the same lasting problem.
 inline constexpr std::chrono::minutes problem_log_interval{1};
 
+/// Maximum number of different refusals in the log in that time.
+inline constexpr std::size_t told_refusals_max = 4;
+
+/// Maximum messages that the link collects while its mailbox contains more of them.
+inline constexpr std::size_t gathered_messages_max = 512;
+
+/// Returns the name of a node, for the log.
+inline std::string name_of(const link_settings& settings, node_id id) {
+  return settings.context.name_of ? settings.context.name_of(id) : "node " + to_string(id);
+}
+
+/// Returns the peer's name and address, for the log.
+inline std::string describe(const link_settings& settings) {
+  return name_of(settings, settings.peer.id) + " at " + to_string(settings.peer.address);
+}
+
 } // namespace kommander::net
 
 KOMMANDER_LOCAL_MESSAGE(20'510, kommander::net::tick_link)
