@@ -43,7 +43,8 @@ public:
       [this](const founding_tick&) {
         if (core_.decision())
           return;
-        for (const auto& [id, link] : *parts_.links->get()) // includes nodes that have connected
+        auto links = parts_.links->get();     // keeps the table, which another thread may replace
+        for (const auto& [id, link] : *links) // includes nodes that have connected
           core_.called_by(id);
         drive();
         report_refusals();
