@@ -359,6 +359,11 @@ void node_impl::on_roster_heard(const roster_heard& heard) {
       send(found->second.link, link_retarget{found->second.address = member.address});
   }
   publish_links();
+  // The members answer the pings of a removed node, so its quiescent partition 0 would never miss them.
+  auto zero = partitions_.find(system_partition);
+  if (roster.find(parts_.self.id) == nullptr && zero != partitions_.end() && !awake_->is_awake(system_partition))
+    for (const auto& member : roster_.members)
+      send(zero->second.actor, peer_suspected{member.id});
 }
 
 /// The report may be older than the partition's quiescence and arrive only now.
