@@ -325,7 +325,8 @@ finding check_other_rules(const raft_config& config) {
   auto secrets =
     int{!x.shared_secret.empty()} + int{!x.shared_secret_file.empty()} + int{!x.shared_secret_variable.empty()};
   const std::tuple<bool, std::string, std::string, std::string> rules[] = {
-    {!is_host(config.host), "host", quoted(config.host), "must be an IPv4 or IPv6 address or a host name"},
+    {!is_host(config.host), "host", quoted(config.host),
+     "must be an IPv4 or IPv6 address or a host name, without brackets and port"},
     {!config.advertised_host.empty() && (!is_host(config.advertised_host) || is_every_address(config.advertised_host)),
      "advertised_host", quoted(config.advertised_host), "must be an address or host name that other nodes can reach"},
     {config.port != 0 && config.port == config.client_port, "client_port", std::to_string(config.client_port),

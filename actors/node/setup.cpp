@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 #include <list>
+#include <map>
 #include <span>
 #include <sstream>
 #include <type_traits>
@@ -72,18 +73,19 @@ std::string file_of(const auto& config) {
     return caf::get_or(config, "config-file", std::string{});
 }
 
+/// Returns the settings in the text of a file. Empty: the text is invalid.
+caf::settings settings_in(const std::string& text) {
+  std::istringstream in{text};
+  auto read = caf::actor_system_config::parse_config(in);
+  return read ? *read : caf::settings{};
+}
+
 /// True if the file ends within a block, a list or a value. CAF then drops that part without an error. A further setting
 /// reveals it: the parser fails, or drops this setting as well.
-bool is_cut_off(const std::string& path) {
-  if (std::error_code ignored; !std::filesystem::is_regular_file(path, ignored))
-    return false;
+bool is_cut_off(const std::string& text) {
   const std::string last = "kommander-end-of-file";
-  std::ifstream file{path};
-  const std::string text{std::istreambuf_iterator<char>{file}, {}};
   auto read_with_last_at = [&](std::size_t position) {
-    std::istringstream longer{std::string{text}.insert(position, "\n" + last + " = true\n")};
-    auto read = caf::actor_system_config::parse_config(longer);
-    return read ? *read : caf::settings{};
+    return settings_in(std::string{text}.insert(position, "\n" + last + " = true\n"));
   };
   if (caf::deep_to_string(read_with_last_at(text.size())).find(last) != std::string::npos)
     return false;
@@ -224,6 +226,7 @@ struct setting_group final : cafx::start_hook {
 
   void show_names_in_help();
   void check_name(const std::string& name, const caf::config_value& value);
+  void check_file(const std::string& path);
   void init(caf::actor_system& system) override;
 };
 
@@ -244,13 +247,28 @@ void setting_group::check_name(const std::string& name, const caf::config_value&
          + ". --long-help lists all settings");
 }
 
-void setting_group::init(caf::actor_system&) {
-  auto path = file_of(config);
-  if (std::error_code ignored; std::filesystem::is_directory(path, ignored))
-    refuse("the configuration file " + path + " is a folder: name a file");
-  if (is_cut_off(path))
-    refuse("the configuration file " + path
+void setting_group::check_file(const std::string& path) {
+  auto subject = "the configuration file " + path;
+  std::error_code ignored;
+  if (std::filesystem::is_directory(path, ignored))
+    refuse(subject + " is a folder: name a file");
+  if (!std::filesystem::is_regular_file(path, ignored))
+    return;
+  std::ifstream file{path};
+  const std::string text{std::istreambuf_iterator<char>{file}, {}};
+  if (is_cut_off(text))
+    refuse(subject
            + " ends within a block, a list or a value, and CAF ignores that part: add the missing }, ] or value");
+  std::map<std::string, std::string> spellings;
+  auto all = settings_in(text);
+  if (const auto* group = caf::get_if<caf::settings>(&all[group_name]))
+    for (const auto& [name, value] : *group)
+      if (auto [first, is_new] = spellings.emplace(replaced(name, '_', '-'), name); !is_new && find(name) != nullptr)
+        refuse(subject + " has " + first->second + " and " + name + ", which are the same setting: remove one of them");
+}
+
+void setting_group::init(caf::actor_system&) {
+  check_file(file_of(config));
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);
     if (name == group_name && group == nullptr)

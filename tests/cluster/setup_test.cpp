@@ -48,6 +48,17 @@ void check_refused(const std::string& file, const std::string& complaint) {
   CAF_CHECK_EQUAL(node.error().message, valid.error().message);
 }
 
+/// Returns the error of a node with this configuration file. Empty: none.
+std::string refusal_of(const std::string& text) {
+  test::temporary_directory folder;
+  auto path = folder.path() + "/node.conf";
+  std::ofstream{path} << text;
+  app_config config;
+  CAF_REQUIRE(!config.parse({"--config-file=" + path}));
+  caf::actor_system system{config};
+  return config.raft.refused_setting;
+}
+
 } // namespace
 
 CAF_TEST(the command line sets what it names and nothing else) {
@@ -163,6 +174,13 @@ CAF_TEST(both spellings of a name are taken) {
   }
 }
 
+CAF_TEST(a node does not start with a file that has both spellings of a name) {
+  const std::string lines = "client-rights = \"propose_and_read\"\nclient_rights = \"administration\"\n";
+  for (const auto& file : {block(lines), cafx::major_version == 0 ? "[kommander]\n" + lines : block(lines)})
+    CAF_CHECK(refusal_of(file).find("node.conf has client-rights and client_rights") != std::string::npos);
+  CAF_CHECK_EQUAL(refusal_of(block("client-port = 1\nclient_rights = \"administration\"")), "");
+}
+
 CAF_TEST(a node does not start with a folder as its file) {
   test::temporary_directory folder;
   app_config config;
@@ -172,15 +190,6 @@ CAF_TEST(a node does not start with a folder as its file) {
 }
 
 CAF_TEST(a node does not start with a file that is cut off) {
-  auto refusal_of = [](const std::string& text) {
-    test::temporary_directory folder;
-    auto path = folder.path() + "/node.conf";
-    std::ofstream{path} << text;
-    app_config config;
-    CAF_REQUIRE(!config.parse({"--config-file=" + path}));
-    caf::actor_system system{config};
-    return config.raft.refused_setting;
-  };
   for (const auto* text :
        {"kommander {\nauth-mode = \"shared_secret\"\n", "kommander {\nport = 1",
         "kommander {\nport =", "kommander {\npinned-certificates = [\"a\"", "other {\nkommander {\nport = 1\n}\n"})
