@@ -445,6 +445,10 @@ private:
   std::optional<membership_result> answer_for(const waiting& caller) {
     if (is_fulfilled(caller))
       return result_of(status::success, {});
+    if (stored_) // the members no longer answer this node
+      return result_of(status::errored,
+                       "this node has left the cluster: ask a member, which continues a change that has "
+                       "begun. To join again, start this node with an empty log");
     if (caller.check && caller.check->may_leave() == false)
       return last_copy_refusal(caller.node);
     if (auto down = caller.check && !caller.majority.holds() ? missing_for(caller) : ""; !down.empty())

@@ -63,6 +63,21 @@ CAF_TEST(a node that leaves transfers its leaderships and leaves all groups) {
   }
 }
 
+CAF_TEST(a node that has left refuses changes of members at once) {
+  keyed_cluster x{{.seed = 1}};
+  CAF_REQUIRE_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
+  auto begun = x.nodes->now();
+  for (const auto& change : {remove_member(node_id{2}), begin_maintenance(node_id{2})}) {
+    auto refused = change_of(x, 3, change);
+    CAF_CHECK_EQUAL(refused.code, status::errored);
+    CAF_CHECK(refused.reason.starts_with("this node has left the cluster"));
+  }
+  CAF_CHECK_EQUAL(join_of(x, 3).code, status::errored);
+  CAF_CHECK_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
+  CAF_CHECK(x.nodes->now() - begun < 1s); // virtual time
+  CAF_CHECK(x.wait_for_voters({1, 2}));
+}
+
 CAF_TEST(the last voter cannot leave and keeps its acknowledged entries) {
   keyed_cluster x{{.seed = 1, .nodes = 1}};
   x.begin_writer("a");
