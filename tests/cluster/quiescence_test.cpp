@@ -385,3 +385,28 @@ CAF_TEST(a restarted node is asked whether it still leads) {
   CAF_CHECK_GREATER(cluster.messages(), before);
   cluster.fall_asleep();
 }
+
+CAF_TEST(a node that is removed during its quiescence joins again) {
+  sleeping_cluster cluster;
+  auto leader = cluster.leader_of(system_partition);
+  auto number = cluster.another(leader);
+  auto removed = node_id{number};
+  cluster.fall_asleep();
+  cluster.network->lose([=](const raft_message& message) { // the removed node misses no ping
+    auto is_gossip = std::holds_alternative<node_gossip>(message.body);
+    return !is_gossip && (is_same_node(message.to, removed) || is_same_node(message.from, removed));
+  });
+  for (auto other : cluster.up())
+    if (other != number)
+      cluster.believe(other, number, liveness::dead);
+  auto change = cluster.await(cluster.ask<membership_result>(cluster.node(leader), remove_member(removed)));
+  CAF_CHECK_EQUAL(change.reason, "");
+  CAF_REQUIRE(change.code == status::success);
+  cluster.scheduler.run_for(bedtime); // the leaders stop sending to it
+  cluster.network->lose(nullptr);
+  auto is_voter = [&] {
+    auto roster = cluster.await(cluster.ask<membership>(cluster.node(leader), get_membership{})).roster;
+    return roster.find(removed) != nullptr && roster.find(removed)->role == member_role::voter;
+  };
+  CAF_CHECK(cluster.becomes(is_voter, 60s));
+}

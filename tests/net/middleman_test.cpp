@@ -3,9 +3,11 @@
 #include <optional>
 
 #include "net/codec/frame.hpp"
+#include "net/middleman/port.hpp"
 #include "tests/net/raw_socket.hpp"
 #include "tests/net/support.hpp"
 
+#include <caf/io/basp_broker.hpp>
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
@@ -79,6 +81,25 @@ CAF_TEST(a peer that restarts on its port is found again whichever side dials) {
     CAF_CHECK_EQUAL(restarts->in().await(stays_id, 1).size(), 1u);
     CAF_CHECK_EQUAL(stays.in().await(restarts_id, 1).size(), 1u);
   }
+}
+
+CAF_TEST(a link keeps its connection if CAF ends the handle of the peer by mistake) {
+  test_node one{node_1};
+  test_node two{node_2};
+  CAF_REQUIRE(join_nodes(one, two));
+  auto connects = one.status(node_2).connects;
+  auto access = net::access_network(one.system());
+  CAF_REQUIRE(access.ok());
+  auto& broker = dynamic_cast<caf::io::basp_broker&>(*caf::actor_cast<caf::abstract_actor*>(access->broker));
+  CAF_REQUIRE(!broker.proxies().empty());
+  broker.proxies().clear(); // as after the late end of an earlier connection
+  auto after = one.status(node_2);
+  CAF_CHECK(after.connected);
+  CAF_CHECK_EQUAL(after.connects, connects);
+  one.send(node_2, {make_heartbeat(1)});
+  two.send(node_1, {make_heartbeat(2)});
+  CAF_CHECK_EQUAL(two.in().await(node_1, 1).size(), 1u);
+  CAF_CHECK_EQUAL(one.in().await(node_2, 1).size(), 1u);
 }
 
 CAF_TEST(what cannot be sent for want of a connection is dropped and counted) {
