@@ -15,10 +15,11 @@ void set_number(caf::actor_system_config& config, std::string_view name, std::si
 
 void prepare(caf::actor_system_config& config) {
   // Work stealing polls: it burns up to 40 % of a core for a single timer. Without a limit of throughput, an actor that
-  // always has a next message starves all others of its thread.
+  // always has a next message starves all others of its thread. With a low limit, each partition gets its proposals one
+  // at a time, and runs once for each of them.
   prepare_generation(config);
   set_number(config, "scheduler.max-threads", std::max<std::size_t>(2, std::thread::hardware_concurrency()));
-  set_number(config, "scheduler.max-throughput", 50);
+  set_number(config, "scheduler.max-throughput", 300);
 }
 
 caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content) {
