@@ -226,7 +226,7 @@ void raft_core::step(const step_down_input& input) {
 
 // -- output -------------------------------------------------------------------------------------------------------
 
-raft_output raft_core::take_output(bool hold_entries) {
+raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
   if (wants_proof())
     is_leader() ? send_heartbeats(std::get<leader>(role_)) : ask_leader();
   std::vector<entry> held_entries;
@@ -240,10 +240,9 @@ raft_output raft_core::take_output(bool hold_entries) {
         replicate(id, peer);
     replicate_pending_ = false;
   }
-  collect_apply();
-  log_.evict(std::min(durable_, commit_));
-  if (is_quiesced())
-    log_.evict(std::min(durable_, applied_), 0); // thousands of quiescent groups would otherwise keep too much memory
+  if (!hold_apply)
+    collect_apply();
+  evict_entries();
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
     out_.write = ++last_write_;
@@ -257,6 +256,19 @@ raft_output raft_core::take_output(bool hold_entries) {
   auto result = std::exchange(out_, raft_output{});
   out_.append = std::move(held_entries);
   return result;
+}
+
+/// Only entries that the state machine or a peer still needs may fill the cache. Full caches of many groups would take
+/// much memory, and each new entry would land on a page that the processor has not seen.
+void raft_core::evict_entries() {
+  log_.evict(std::min(durable_, commit_));
+  auto used = std::min(durable_, applied_);
+  if (is_quiesced())
+    return log_.evict(used, 0); // thousands of quiescent groups would otherwise keep too much memory
+  if (const auto* self = std::get_if<leader>(&role_))
+    for (const auto& [id, peer] : self->peers)
+      used = std::min(used, peer.match());
+  log_.evict(used, raft_log::spare_bytes_max);
 }
 
 void raft_core::shrink() noexcept {

@@ -1,7 +1,7 @@
 /// Log of a partition in its core: the terms of all entries, and the newest entries. Pure.
 ///
-/// Entries leave memory when the cache is full. Their terms stay as runs, so comparisons of logs need no storage. The
-/// owner reads other entries from the write-ahead log.
+/// Entries leave memory after their use, or when the cache is full. Their terms stay as runs, so comparisons of logs
+/// need no storage. The owner reads other entries from the write-ahead log.
 #pragma once
 
 #include <optional>
@@ -15,6 +15,9 @@ namespace kommander {
 
 class raft_log {
 public:
+  /// Maximum weight in memory of entries that no replica is known to need. A new leader may send them without a read.
+  static constexpr std::size_t spare_bytes_max = std::size_t{8} << 10;
+
   /// Starts with the recovered log, without entries in memory.
   raft_log(const recovered_partition& recovered, std::size_t cache_bytes_max);
 

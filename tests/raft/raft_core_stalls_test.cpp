@@ -42,6 +42,38 @@ CAF_TEST(a leader keeps at most its cache in memory for a dead follower) {
   CAF_CHECK(peer.inflight_bytes() <= options.inflight_bytes_max + options.append_bytes_max);
 }
 
+CAF_TEST(entries leave the memory of a leader when all peers have them) {
+  owner x{options_for({1, 2, 3})};
+  x.lead();
+  for (std::uint64_t i = 1; i <= 1000; ++i)
+    x.core.step(proposal(i, {"an entry"}));
+  x.carry_out();
+  x.receive(2, 1, append_reply{false, x.core.log().last(), {}, {}});
+  x.receive(3, 1, append_reply{false, log_index{100}, {}, {}});
+  x.carry_out();
+  x.core.take_output();
+  CAF_CHECK_EQUAL(x.core.applied_index(), x.core.log().last());
+  CAF_CHECK_EQUAL(x.core.log().first_in_memory(), log_index{101});
+  x.receive(3, 1, append_reply{false, x.core.log().last(), {}, {}});
+  x.core.take_output();
+  CAF_CHECK(x.core.log().memory_bytes() > 0 && x.core.log().memory_bytes() <= raft_log::spare_bytes_max);
+}
+
+CAF_TEST(held entries of a follower stay in memory and go to the state machine at once) {
+  owner x{options_for({1, 2, 3})};
+  for (std::uint64_t i = 1; i <= 100; ++i) {
+    log_position previous{log_index{i - 1}, raft_term{i == 1 ? 0u : 1u}};
+    x.core.step(from_leader(append_request{previous, log_index{i}, {entry_at(i, 1000)}}));
+    auto output = x.core.take_output(false, true);
+    CAF_CHECK(output.apply.empty());
+    x.core.step(durable_input{output.write});
+  }
+  CAF_CHECK_EQUAL(x.core.take_output().apply.size(), 100u);
+  x.core.step(applied_input{log_index{100}});
+  x.core.take_output();
+  CAF_CHECK(x.core.log().memory_bytes() <= raft_log::spare_bytes_max);
+}
+
 CAF_TEST(the write queue of a follower exceeds its limit by at most one append) {
   for (auto by_bytes : {false, true}) {
     auto options = options_for({1, 2, 3});
