@@ -14,10 +14,10 @@ namespace kommander {
 class delivery_batcher {
 public:
   /// Time after a delivery in which appends cause no further one.
-  static constexpr duration gather_time = std::chrono::milliseconds{10};
+  static constexpr duration gather_time = std::chrono::milliseconds{2};
 
   /// Delay of the timer. It is longer than `gather_time`, because each timer wakes threads as well.
-  static constexpr std::chrono::milliseconds wait_max{50};
+  static constexpr std::chrono::milliseconds wait_max{10};
 
   /// Number of committed entries that do not wait.
   static constexpr std::uint64_t entries_max = 256;
@@ -40,7 +40,7 @@ public:
 
   /// True while committed entries should wait. `unapplied`: their number. `is_awaited`: a caller needs them.
   [[nodiscard]] bool holds(std::uint64_t unapplied, bool is_awaited) const noexcept {
-    return gathers_ && unapplied > 0 && unapplied < entries_max && !is_awaited;
+    return gathers_ && unapplied < entries_max && !is_awaited;
   }
 
 private:

@@ -16,8 +16,8 @@ namespace kommander {
 /// Released blocks of one size.
 class spare_blocks {
 public:
-  /// Maximum number of blocks that are kept. With GCC, these are 128 KiB, or 1,024 entries.
-  static constexpr std::size_t count_max = 256;
+  /// Maximum number of blocks that are kept. With GCC, these are 256 KiB, or 2,048 entries.
+  static constexpr std::size_t count_max = 512;
 
   spare_blocks() = default;
   spare_blocks(const spare_blocks&) = delete;

@@ -226,7 +226,7 @@ void raft_core::step(const step_down_input& input) {
 
 // -- output -------------------------------------------------------------------------------------------------------
 
-raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
+raft_output raft_core::take_output(bool hold_entries) {
   if (wants_proof())
     is_leader() ? send_heartbeats(std::get<leader>(role_)) : ask_leader();
   std::vector<entry> held_entries;
@@ -240,8 +240,7 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
         replicate(id, peer);
     replicate_pending_ = false;
   }
-  if (!hold_apply)
-    collect_apply();
+  collect_apply();
   evict_entries();
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
@@ -259,7 +258,7 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
 }
 
 /// Only entries that the state machine or a peer still needs may fill the cache. Full caches of many groups would take
-/// much memory, and each new entry would land on a page that the processor has not seen.
+/// much memory.
 void raft_core::evict_entries() {
   log_.evict(std::min(durable_, commit_));
   auto used = std::min(durable_, applied_);

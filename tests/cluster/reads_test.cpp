@@ -128,7 +128,7 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
   }
 }
 
-CAF_TEST(a follower gathers the entries of a burst until a read or for fifty milliseconds) {
+CAF_TEST(a follower gathers the entries of a burst until a read or for ten milliseconds) {
   enum class ending { read, unanswered_read, timer };
   for (auto end : {ending::read, ending::unanswered_read, ending::timer}) {
     virtual_cluster cluster{with(1)};
@@ -151,7 +151,7 @@ CAF_TEST(a follower gathers the entries of a burst until a read or for fifty mil
       CAF_CHECK_EQUAL(followed.size(p), 9u);
     } else { // the follower knows that nine entries are committed
       cluster.network->isolate(node_id{another(leader)});
-      CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{50}));
+      CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{10}));
     }
   }
 }

@@ -64,9 +64,10 @@ private:
 
 CAF_TEST(a busy follower allocates for each frame and not for each entry) {
   follower_parts follower;
+  for (auto i = 0; i < 50; ++i) // the queues reach their size
+    follower.take_frame(512);
   auto allocations_of = [&](std::size_t count) {
-    for (auto i = 0; i < 50; ++i) // the queues reach their size
-      follower.take_frame(count);
+    follower.take_frame(count);
     std::size_t sum = 0;
     for (auto i = 0; i < 10; ++i)
       sum += follower.take_frame(count);
@@ -75,7 +76,7 @@ CAF_TEST(a busy follower allocates for each frame and not for each entry) {
   auto small = allocations_of(8);
   auto large = allocations_of(512);
   CAF_MESSAGE("allocations for a frame: " << small << " with 8 entries, " << large << " with 512");
-  CAF_CHECK_EQUAL(follower.delivered, 59u * 512 + 60 * 8);
+  CAF_CHECK_EQUAL(follower.delivered, 60u * 512 + 11 * 8);
   // The index of the segment log grows by a block for 42 entries, and some vectors double their size.
   CAF_CHECK_LESS_OR_EQUAL(large, small + 512 / 42 + 8);
 }

@@ -32,7 +32,6 @@ CAF_TEST(entries do not wait if they are many or a caller needs them) {
   CAF_CHECK(gathering().holds(delivery_batcher::entries_max - 1, false));
   CAF_CHECK(!gathering().holds(delivery_batcher::entries_max, false));
   CAF_CHECK(!gathering().holds(1, true));
-  CAF_CHECK(!gathering().holds(0, false)); // no timer is necessary
 }
 
 CAF_TEST(a message without entries or the timer ends the wait) {

@@ -33,10 +33,7 @@ void partition_impl::flush(bool may_gather) {
   do {
     inputs_ = 0;
     auto holds = may_gather && batcher_.holds(now(), last_durable_ < last_written_, core_.awaits_apply());
-    auto gathers = may_gather && gathers_committed();
-    if (gathers && deliveries_.ask_for_timer())
-      delayed_send(this, delivery_batcher::wait_max, batch_tick{partition_});
-    carry_out(core_.take_output(holds, gathers));
+    carry_out(core_.take_output(holds));
   } while (inputs_ > 0 && works());
   flushing_ = false;
   try_quiesce();
