@@ -241,6 +241,8 @@ private:
   }
 
   void drive() {
+    if (stored_) // a node that has left must not propose the changes that it refuses
+      return answer_waiting();
     core_.tick(now());
     if (asked_at_ && now() - *asked_at_ >= (is_unconnected_ ? unconnected_patience : patience)) {
       ++asked_;
@@ -445,7 +447,7 @@ private:
   std::optional<membership_result> answer_for(const waiting& caller) {
     if (is_fulfilled(caller))
       return result_of(status::success, {});
-    if (stored_) // the members no longer answer this node
+    if (stored_)
       return result_of(status::errored,
                        "this node has left the cluster: ask a member, which continues a change that has "
                        "begun. To join again, start this node with an empty log");

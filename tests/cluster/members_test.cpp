@@ -75,7 +75,9 @@ CAF_TEST(a node that has left refuses changes of members at once) {
   CAF_CHECK_EQUAL(join_of(x, 3).code, status::errored);
   CAF_CHECK_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
   CAF_CHECK(x.nodes->now() - begun < 1s); // virtual time
-  CAF_CHECK(x.wait_for_voters({1, 2}));
+  x.nodes->scheduler.run_for(5s);
+  CAF_REQUIRE(x.wait_for_voters({1, 2}));
+  CAF_CHECK(!x.roster().find(node_id{2})->maintenance);
 }
 
 CAF_TEST(the last voter cannot leave and keeps its acknowledged entries) {
