@@ -265,7 +265,8 @@ struct system_config : caf::actor_system_config {
 } // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app{"Sends the lines of a file to a Kommander cluster, each once."};
+  CLI::App app{
+    "Sends the lines of a file to a Kommander cluster, each once. A repeated line can land behind later ones."};
   options opts;
   std::vector<std::string> nodes;
   app.add_option("--nodes", nodes, "All nodes with their client ports: name@host:port,...")->required()->delimiter(',');

@@ -65,10 +65,11 @@ CAF_TEST(names and addresses of a node must be valid) {
      "host is \"127.0.0.1:80\", but must be an IPv4 or IPv6 address or a host name, without brackets and port"},
     {[](auto& x) { x.advertised_host = "10.0.0.7"; }, ""},
     {[](auto& x) { x.advertised_host = "n1.example.org"; }, ""},
-    {[](auto& x) { x.advertised_host = "0.0.0.0"; },
-     "advertised_host is \"0.0.0.0\", but must be an address or host name that other nodes can reach"},
+    {[](auto& x) { x.advertised_host = "0.0.0.0"; }, "advertised_host is \"0.0.0.0\", but must be an address or host "
+                                                     "name that other nodes can reach, without brackets and port"},
     {[](auto& x) { x.advertised_host = "n1.example.org:4000"; },
-     "advertised_host is \"n1.example.org:4000\", but must be an address or host name that other nodes can reach"},
+     "advertised_host is \"n1.example.org:4000\", but must be an address or host name that other nodes can reach, "
+     "without brackets and port"},
     {[](auto& x) { x.port = 4000, x.client_port = 4001; }, ""},
     {[](auto& x) { x.port = 4000, x.client_port = 4000; },
      "client_port is 4000, but must differ from port, which has the same value"},
