@@ -1,6 +1,7 @@
 #include "actors/partition/delivery_core.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace kommander {
@@ -9,6 +10,10 @@ namespace {
 
 /// Maximum number of entries that are delivered one at a time, because a state machine may sync after each message.
 constexpr std::uint64_t single_entries_max = 256;
+
+entry silent_entry(log_index index) {
+  return {index, {}, {}, entry_kind::noop, {}, {}};
+}
 
 } // namespace
 
@@ -21,16 +26,22 @@ delivery_core::delivery_core(replicated_state state, log_index restore_until, lo
     single_until_{std::min(last, std::max(handled_, restore_until) + single_entries_max)} {}
 
 void delivery_core::push(std::vector<entry> committed) {
-  for (auto& committed_entry : committed) {
-    auto index = committed_entry.index;
-    auto effect = state_.commit(std::move(committed_entry));
-    if (index <= skip_until_)
-      effect.deliver.reset();
-    if (!gave_up_)
-      waiting_.emplace_back(item{index, {}}).deliver = std::move(effect.deliver);
+  for (auto& next : committed) {
+    auto index = next.index;
+    auto effect = state_.commit(std::move(next));
+    if (effect.deliver && index > skip_until_)
+      next = std::move(*effect.deliver);
+    else
+      next = silent_entry(index);
     if (effect.outcome)
       outcomes_.emplace(index, std::move(*effect.outcome));
   }
+  if (gave_up_)
+    return;
+  if (waiting_.empty())
+    waiting_ = std::move(committed);
+  else
+    std::ranges::move(committed, std::back_inserter(waiting_));
   if (outstanding_ == handled_)
     skip_silent();
 }
@@ -40,35 +51,37 @@ std::optional<delivery_batch> delivery_core::next() {
     return std::nullopt;
   delivery_batch batch;
   batch.restore = waiting_.front().index <= restore_until_;
-  batch.entries.reserve(waiting_.size());
-  while (!waiting_.empty()) {
-    auto& first = waiting_.front();
-    auto is_step = first.deliver && first.deliver->kind == entry_kind::control;
-    auto is_alone = first.deliver && (is_step || (!batch.restore && first.index <= single_until_));
-    auto begins_another = is_alone && !batch.entries.empty();
-    if ((first.index <= restore_until_) != batch.restore || begins_another || left_out_.contains(first.index))
+  std::size_t count = 0;
+  for (const auto& next : waiting_) { // after `skip_silent`, the first one needs delivery
+    auto is_step = next.kind == entry_kind::control;
+    auto is_alone = needs_delivery(next) && (is_step || (!batch.restore && next.index <= single_until_));
+    if ((next.index <= restore_until_) != batch.restore || (is_alone && count > 0) || left_out_.contains(next.index))
       break;
-    outstanding_ = first.index;
-    if (first.deliver)
-      batch.entries.push_back(std::move(*first.deliver));
-    waiting_.pop_front();
+    outstanding_ = next.index;
+    ++count;
     if (is_alone)
       break;
   }
+  batch.entries = take_waiting(count);
+  std::erase_if(batch.entries, [](const entry& each) { return !needs_delivery(each); });
   only_ = batch.entries.size() == 1 ? batch.entries.front().index : log_index{};
   return batch;
 }
 
+std::vector<entry> delivery_core::take_waiting(std::size_t count) {
+  if (count == waiting_.size())
+    return std::exchange(waiting_, {});
+  auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(count);
+  std::vector<entry> taken{std::move_iterator{waiting_.begin()}, std::move_iterator{end}};
+  waiting_.erase(waiting_.begin(), end);
+  return taken;
+}
+
 void delivery_core::stopped(std::vector<entry> rest) {
-  busy_deque<item> again;
-  for (std::size_t i = 1; i < rest.size(); ++i)
-    again.push_back({rest[i].index, rest[i]});
   if (outstanding_ > rest.back().index)
-    again.push_back({outstanding_, std::nullopt});
-  for (auto& later : waiting_)
-    again.push_back(std::move(later));
+    rest.push_back(silent_entry(outstanding_));
   if (!gave_up_)
-    waiting_ = std::move(again);
+    waiting_.insert(waiting_.begin(), rest.begin() + 1, rest.end());
   outstanding_ = only_ = rest.front().index;
   handled_ = only_ - 1;
 }
@@ -90,9 +103,9 @@ log_index delivery_core::leave_out(const std::vector<skipped_entry>& all, log_in
 void delivery_core::skip_until(log_index index) {
   skip_until_ = index;
   began_ = std::max(began_, index);
-  for (auto& waiting_item : waiting_)
-    if (waiting_item.index <= index)
-      waiting_item.deliver.reset();
+  for (auto& next : waiting_)
+    if (next.index <= index)
+      next = silent_entry(next.index);
   if (outstanding_ == handled_)
     skip_silent();
 }
@@ -100,18 +113,22 @@ void delivery_core::skip_until(log_index index) {
 void delivery_core::installed(replicated_state state) {
   state_ = std::move(state);
   handled_ = outstanding_ = skip_until_ = taken_over_ = began_ = state_.index();
-  waiting_.clear();
+  take_waiting(waiting_.size());
   gave_up_ = false;
 }
 
 /// Marks the first entries as handled while they need no delivery.
 void delivery_core::skip_silent() {
-  while (!waiting_.empty() && (!waiting_.front().deliver || is_left_out(waiting_.front().index))) {
-    handled_ = outstanding_ = waiting_.front().index;
-    if (waiting_.front().deliver)
+  std::size_t count = 0;
+  for (const auto& next : waiting_) {
+    if (needs_delivery(next) && !is_left_out(next.index))
+      break;
+    handled_ = outstanding_ = next.index;
+    if (needs_delivery(next))
       passed_.insert(handled_);
-    waiting_.pop_front();
+    ++count;
   }
+  take_waiting(count);
 }
 
 } // namespace kommander

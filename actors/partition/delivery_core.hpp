@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "actors/raft/configuration.hpp"
-#include "actors/raft/lazy_deque.hpp"
 #include "actors/replicated/replicated_state.hpp"
 #include "kommander/entry.hpp"
 
@@ -66,7 +65,7 @@ public:
   /// Ends delivery, and drops the entries that wait.
   void give_up() {
     gave_up_ = true;
-    waiting_.clear();
+    take_waiting(waiting_.size());
   }
 
   [[nodiscard]] bool has_given_up() const noexcept {
@@ -136,20 +135,16 @@ public:
 
   /// True if an entry after the outstanding message matches.
   [[nodiscard]] bool has_waiting(const auto& matches) const {
-    return std::ranges::any_of(waiting_, [&](const item& each) { return each.deliver && matches(*each.deliver); });
-  }
-
-  /// Releases the unused memory of the queue.
-  void shrink() noexcept {
-    waiting_.shrink();
+    return std::ranges::any_of(waiting_, [&](const entry& each) { return needs_delivery(each) && matches(each); });
   }
 
 private:
-  struct item {
-    log_index index;
-    std::optional<entry> deliver; ///< Empty: the entry needs no delivery.
-  };
+  static bool needs_delivery(const entry& waiting) noexcept {
+    return waiting.kind != entry_kind::noop;
+  }
 
+  /// Removes the first `count` waiting entries, and returns them.
+  std::vector<entry> take_waiting(std::size_t count);
   void skip_silent();
   [[nodiscard]] bool is_left_out(log_index index) const {
     auto found = left_out_.find(index);
@@ -157,7 +152,8 @@ private:
   }
 
   replicated_state state_;
-  busy_deque<item> waiting_;
+  /// A `noop` stands for each entry that needs no delivery. Usually, the vector of `push` becomes the next message.
+  std::vector<entry> waiting_;
   std::map<log_index, entry_outcome> outcomes_;
   log_index handled_;
   log_index outstanding_; ///< Last index of the outstanding message; `handled_`: none.

@@ -48,6 +48,17 @@ CAF_TEST(one message is outstanding at a time) {
   CAF_CHECK_EQUAL(indexes(*second), (numbers{3}));
 }
 
+CAF_TEST(committed commands reach the state machine in their own vector) {
+  delivery_core core{replicated_state{log_index{0}}, log_index{0}};
+  auto committed = entries(1, {command, noop, command});
+  const auto* memory = committed.data();
+  core.push(std::move(committed));
+  auto batch = core.next();
+  CAF_REQUIRE(batch.has_value());
+  CAF_CHECK_EQUAL(indexes(*batch), (numbers{1, 3}));
+  CAF_CHECK(batch->entries.data() == memory);
+}
+
 CAF_TEST(entries for the library need no message) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
   core.push(entries(1, {noop, noop}));

@@ -33,7 +33,6 @@ void partition_impl::try_quiesce() {
 void partition_impl::release_memory() {
   core_.shrink();
   callers_.shrink();
-  delivery_.shrink();
   disk_.shrink();
 }
 
