@@ -128,7 +128,7 @@ result<done> segment_store::commit(segment_batch& batch) {
 
 /// Writes a batch of `size` bytes, and zeros behind it if the file is new there.
 result<done> segment_store::write(segment_batch& batch, std::string head, std::uint64_t size) {
-  static std::string zeros(zeros_ahead + segment_format::alignment, '\0'); // never changed
+  static std::array<char, zeros_ahead + segment_format::alignment> zeros; // never changed, so it takes no memory
   auto end = active_->end + size;
   auto ahead = size <= small_batch_bytes ? zeros_ahead : 0;
   auto written = end <= active_->written ? active_->written : std::min(active_->size, end + ahead);
