@@ -202,7 +202,10 @@ void partition_impl::on_tick() {
 void partition_impl::on_written(const wal_written& written) {
   if (written.failure.empty())
     last_durable_ = written.sequence;
-  disk_.ended(written.sequence, now());
+  auto at = now();
+  disk_.ended(written.sequence, at);
+  if (last_durable_ == last_written_)
+    batcher_.became_durable(at);
   storing_ = false;
   if (stopping_)
     return written.failure.empty() ? continue_stop() : quit();
@@ -283,7 +286,7 @@ void partition_impl::continue_stop() {
 
 // -- answers and failure ------------------------------------------------------------------------------------------
 
-void partition_impl::answer(caller to, const core_reply& reply) {
+void partition_impl::answer(caller&& to, const core_reply& reply) {
   if (pending_ && pending_->id == reply.id && reply.code != status::proposal_timeout)
     pending_.reset(); // the change is in effect, or has failed for certain
   if (halt_ && halt_->handover == reply.id)
@@ -364,7 +367,8 @@ void partition_impl::answer_all(status code, const std::string& reason) {
   lost.code = code;
   lost.reason = reason;
   std::vector<caller> all;
-  for (auto& waiting : callers_.take_all()) {
+  for (auto queue = callers_.take_all(); !queue.empty(); queue.pop_front()) {
+    auto& waiting = queue[0];
     if (waiting.charge)
       parts_.proposals->give_back(waiting.charge->cost);
     all.push_back(std::move(waiting.to));

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "actors/raft/lazy_deque.hpp"
+#include "actors/raft/ring_queue.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -84,7 +84,7 @@ public:
   }
 
   /// Releases the unused memory of the queue.
-  void shrink() noexcept {
+  void shrink() {
     pending_.shrink();
   }
 
@@ -95,7 +95,7 @@ private:
   };
 
   duration stall_timeout_;
-  busy_deque<pending> pending_;
+  ring_queue<pending> pending_;
   duration slow_{0};        ///< Duration of the last slow write.
   time_point slow_ended_{}; ///< End of the last slow write.
   unsigned quick_ = 0;      ///< Fast writes since the last slow one.

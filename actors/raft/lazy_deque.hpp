@@ -8,20 +8,13 @@
 #include <memory>
 #include <utility>
 
-#include "actors/raft/block_allocator.hpp"
-
 namespace kommander {
 
 /// Provides the used functions of `std::deque` with the same guarantees: references stay valid when the queue grows or
-/// shrinks at its ends. An empty queue releases its memory, unless it `is_busy`.
-template <class T, bool is_busy = false>
+/// shrinks at its ends. An empty queue releases its memory.
+template <class T>
 class lazy_deque {
-  using content = std::deque<T, block_allocator<T, T>>;
-
-  struct storage {
-    spare_blocks spare;
-    content items{block_allocator<T, T>{&spare}};
-  };
+  using content = std::deque<T>;
 
 public:
   using value_type = T;
@@ -45,29 +38,29 @@ public:
   ~lazy_deque() = default;
 
   [[nodiscard]] bool empty() const noexcept {
-    return !held_ || held_->items.empty();
+    return !held_ || held_->empty();
   }
 
   [[nodiscard]] std::size_t size() const noexcept {
-    return held_ ? held_->items.size() : 0;
+    return held_ ? held_->size() : 0;
   }
 
   // A queue without memory has value-initialized iterators, which are equal.
 
   iterator begin() noexcept {
-    return held_ ? held_->items.begin() : iterator{};
+    return held_ ? held_->begin() : iterator{};
   }
 
   iterator end() noexcept {
-    return held_ ? held_->items.end() : iterator{};
+    return held_ ? held_->end() : iterator{};
   }
 
   const_iterator begin() const noexcept {
-    return held_ ? std::as_const(held_->items).begin() : const_iterator{};
+    return held_ ? std::as_const(*held_).begin() : const_iterator{};
   }
 
   const_iterator end() const noexcept {
-    return held_ ? std::as_const(held_->items).end() : const_iterator{};
+    return held_ ? std::as_const(*held_).end() : const_iterator{};
   }
 
   reverse_iterator rbegin() noexcept {
@@ -81,27 +74,27 @@ public:
   // As in the standard library, the following functions require a queue that is not empty.
 
   T& front() {
-    return held_->items.front();
+    return held_->front();
   }
 
   const T& front() const {
-    return held_->items.front();
+    return held_->front();
   }
 
   T& back() {
-    return held_->items.back();
+    return held_->back();
   }
 
   const T& back() const {
-    return held_->items.back();
+    return held_->back();
   }
 
   T& operator[](std::size_t i) {
-    return held_->items[i];
+    return (*held_)[i];
   }
 
   const T& operator[](std::size_t i) const {
-    return held_->items[i];
+    return (*held_)[i];
   }
 
   void push_back(const T& item) {
@@ -115,17 +108,17 @@ public:
   template <class... Ts>
   T& emplace_back(Ts&&... parts) {
     if (!held_)
-      held_ = std::make_unique<storage>();
-    return held_->items.emplace_back(std::forward<Ts>(parts)...);
+      held_ = std::make_unique<content>();
+    return held_->emplace_back(std::forward<Ts>(parts)...);
   }
 
   void pop_front() {
-    held_->items.pop_front();
+    held_->pop_front();
     let_go();
   }
 
   void pop_back() {
-    held_->items.pop_back();
+    held_->pop_back();
     let_go();
   }
 
@@ -133,20 +126,12 @@ public:
   void erase(const_iterator first, const_iterator last) {
     if (!held_)
       return;
-    held_->items.erase(first, last);
+    held_->erase(first, last);
     let_go();
   }
 
   void clear() noexcept {
     held_.reset();
-  }
-
-  /// Releases the memory that no item uses.
-  void shrink() noexcept {
-    if (empty())
-      clear();
-    else
-      held_->spare.clear();
   }
 
   friend bool operator==(const lazy_deque& left, const lazy_deque& right) {
@@ -155,15 +140,11 @@ public:
 
 private:
   void let_go() noexcept {
-    if constexpr (!is_busy)
-      shrink();
+    if (empty())
+      clear();
   }
 
-  std::unique_ptr<storage> held_; ///< May be null if the queue is empty.
+  std::unique_ptr<content> held_; ///< May be null if the queue is empty.
 };
-
-/// Queue on the way of each entry. It keeps its memory until `shrink` or `clear`, so a steady load allocates nothing.
-template <class T>
-using busy_deque = lazy_deque<T, true>;
 
 } // namespace kommander

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-#include "actors/raft/lazy_deque.hpp"
+#include "actors/raft/ring_queue.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -91,7 +91,7 @@ public:
   }
 
   /// Releases the unused memory of the queue.
-  void shrink() noexcept {
+  void shrink() {
     inflight_.shrink();
   }
 
@@ -120,7 +120,7 @@ private:
   bool paused_ = false;
   log_index probe_last_; ///< Last entry of the present probe.
   std::size_t probe_bytes_ = 0;
-  busy_deque<window_slot> inflight_;
+  ring_queue<window_slot> inflight_;
   std::size_t inflight_bytes_ = 0;
   std::size_t messages_max_;
   std::size_t bytes_max_;

@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "actors/raft/lazy_deque.hpp"
+#include "actors/raft/ring_queue.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/types.hpp"
 
@@ -22,6 +22,6 @@ struct waiting_proposal {
 };
 
 /// Indexes and deadlines both ascend.
-using proposal_queue = busy_deque<waiting_proposal>;
+using proposal_queue = ring_queue<waiting_proposal>;
 
 } // namespace kommander

@@ -1,6 +1,8 @@
 #include "actors/raft/quorum.hpp"
 
+#include <array>
 #include <iterator>
+#include <span>
 
 namespace kommander {
 
@@ -22,10 +24,10 @@ std::size_t majority_of(const std::vector<node_id>& voters) noexcept {
 log_index reached_by_majority(const std::vector<node_id>& voters, const std::function<log_index(node_id)>& match) {
   if (voters.empty())
     return {};
-  std::vector<log_index> reached;
-  reached.reserve(voters.size());
-  for (auto voter : voters)
-    reached.push_back(match(voter));
+  std::array<log_index, 9> few; // saves an allocation for each acknowledgement
+  std::vector<log_index> many(voters.size() > few.size() ? voters.size() : 0);
+  std::span reached{many.empty() ? few.data() : many.data(), voters.size()};
+  std::ranges::transform(voters, reached.begin(), std::cref(match));
   auto nth = reached.begin() + static_cast<std::ptrdiff_t>(majority_of(voters) - 1);
   std::nth_element(reached.begin(), nth, reached.end(), std::greater<>{});
   return *nth;

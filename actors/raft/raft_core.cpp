@@ -270,7 +270,7 @@ void raft_core::evict_entries() {
   log_.evict(used, raft_log::spare_bytes_max);
 }
 
-void raft_core::shrink() noexcept {
+void raft_core::shrink() {
   log_.shrink();
   writes_.shrink();
   proposals_.shrink();
@@ -369,8 +369,8 @@ void raft_core::cut_log(log_index from) {
     taken_ = from - 1;
   }
   durable_ = std::min(durable_, from - 1);
-  for (auto& write : writes_)
-    write.last = std::min(write.last, from - 1);
+  for (std::size_t i = 0; i < writes_.size(); ++i)
+    writes_[i].last = std::min(writes_[i].last, from - 1);
 }
 
 // -- committing and applying --------------------------------------------------------------------------------------
@@ -420,6 +420,8 @@ void raft_core::answer(proposal_id id, status code) {
 }
 
 void raft_core::answer_applied() {
+  if (out_.replies.empty())
+    out_.replies.reserve(proposals_.size());
   while (!proposals_.empty() && proposals_.front().last <= applied_) {
     const auto& proposal = proposals_.front();
     // Design rule 7: success is only for the proposed entry, by index and term.

@@ -288,7 +288,7 @@ public:
   raft_output take_output(bool hold_entries = false);
 
   /// Releases the unused memory of the queues. The owner calls it when the group is idle.
-  void shrink() noexcept;
+  void shrink();
 
   /// True if `take_output` would return work.
   [[nodiscard]] bool has_output() const noexcept;
@@ -562,7 +562,7 @@ private:
   write_sequence state_write_;   ///< Last write with a hard state.
   log_index durable_;            ///< Last durable entry.
   log_index taken_;              ///< Last entry that the owner has taken for writing.
-  busy_deque<pending_write> writes_;
+  ring_queue<pending_write> writes_;
   lazy_deque<held_message> held_;
 
   quarantine_state quarantine_;

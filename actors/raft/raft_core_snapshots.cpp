@@ -210,8 +210,8 @@ void raft_core::install(snapshot_boundary boundary) {
     out_.truncate_from = log_index{};
     taken_ = at.index;
     durable_ = log_index{}; // the durable entries belong to the old log until the boundary is durable
-    for (auto& write : writes_)
-      write.last = log_index{};
+    for (std::size_t i = 0; i < writes_.size(); ++i)
+      writes_[i].last = log_index{};
   }
   commit_ = at.index;
   matched_ = std::max(matched_, at.index);

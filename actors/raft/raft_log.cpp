@@ -30,7 +30,7 @@ std::optional<raft_term> raft_log::term_at(log_index index) const noexcept {
     return boundary_.term;
   if (index < boundary_.index || index > last_)
     return std::nullopt;
-  return run_of(terms_, index)->term;
+  return index >= terms_.back().first ? terms_.back().term : run_of(terms_, index)->term;
 }
 
 bool raft_log::matches(const log_position& position) const noexcept {
@@ -113,15 +113,16 @@ std::vector<entry> raft_log::slice(log_index first, log_index last, std::size_t 
   last = std::min(last, last_);
   if (first < first_in_memory() || first > last)
     return result;
-  auto begin = memory_.begin() + static_cast<std::ptrdiff_t>(distance(first_in_memory(), first));
+  auto begin = distance(first_in_memory(), first);
   auto end = begin;
-  std::size_t sum = 0;
-  for (; end != memory_.end() && end->index <= last; ++end) {
-    sum += end->weight();
-    if (sum > bytes_max && end != begin && !same_proposal(*(end - 1), *end))
+  for (std::size_t sum = 0; end <= distance(first_in_memory(), last); ++end) {
+    sum += memory_[end].weight();
+    if (sum > bytes_max && end != begin && !same_proposal(memory_[end - 1], memory_[end]))
       break;
   }
-  result.assign(begin, end);
+  result.reserve(end - begin);
+  for (auto next = begin; next < end; ++next)
+    result.push_back(memory_[next]);
   return result;
 }
 
@@ -132,12 +133,11 @@ const entry* raft_log::find(log_index index) const noexcept {
 }
 
 void raft_log::evict(log_index unpinned, std::size_t bytes_max) {
-  while (memory_bytes_ > bytes_max && !memory_.empty() && memory_.front().index <= unpinned) {
-    auto dropped = std::move(memory_.front());
-    memory_.pop_front();
-    memory_bytes_ -= dropped.weight();
-    for (; !memory_.empty() && same_proposal(dropped, memory_.front()); memory_.pop_front())
+  while (memory_bytes_ > bytes_max && first_in_memory() <= std::min(unpinned, last_)) {
+    for (auto continues = true; continues; memory_.pop_front()) {
+      continues = memory_.size() > 1 && same_proposal(memory_[0], memory_[1]);
       memory_bytes_ -= memory_.front().weight();
+    }
   }
 }
 

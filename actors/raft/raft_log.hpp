@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "actors/raft/lazy_deque.hpp"
+#include "actors/raft/ring_queue.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/wal.hpp"
 
@@ -89,7 +89,7 @@ public:
   }
 
   /// Releases the memory that no entry uses.
-  void shrink() noexcept {
+  void shrink() {
     memory_.shrink();
   }
 
@@ -105,7 +105,7 @@ private:
   log_position boundary_;
   log_index last_;
   std::vector<term_run> terms_; ///< Runs of (boundary, last], ascending. Neighbours have different terms.
-  busy_deque<entry> memory_;    ///< Newest entries, contiguous up to `last_`.
+  ring_queue<entry> memory_;    ///< Newest entries, contiguous up to `last_`.
   std::size_t memory_bytes_ = 0;
   std::size_t cache_bytes_max_;
 };

@@ -24,10 +24,14 @@ public:
   /// `writes_max`: the number of writes in a full group.
   explicit group_gatherer(std::size_t writes_max) noexcept : writes_max_{writes_max} {}
 
+  /// True if many partitions have written recently.
+  [[nodiscard]] bool is_crowded() const noexcept {
+    return mean_writes_ >= mean_writes_min;
+  }
+
   /// True if the writer should yield now. `waiting`: the number of writes that it has.
   [[nodiscard]] bool yields(std::size_t waiting, time_point now) const noexcept {
-    return mean_writes_ >= mean_writes_min && waiting < writes_max_ && yields_ < yields_max
-           && budget_.end_of_poll(now) > now;
+    return is_crowded() && waiting < writes_max_ && yields_ < yields_max && budget_.end_of_poll(now) > now;
   }
 
   /// Notes a yield that `yields` has allowed.

@@ -19,6 +19,7 @@ namespace {
 
 /// A partition in a group write. Success is reported with its last write in the group, failure with the first.
 struct group_answer {
+  partition_id partition;
   write_sequence first;
   write_sequence last;
   wal_write_client client;
@@ -140,7 +141,9 @@ private:
     if (waiting_.empty())
       return;
     std::vector<partition_write> group;
-    std::map<partition_id, group_answer> answers;
+    std::vector<group_answer> answers;
+    group.reserve(std::min(waiting_.size(), options_.group_partitions_max));
+    answers.reserve(group.capacity());
     take_group(group, answers);
     gatherer_.wrote(group.size());
     if (!group.empty())
@@ -163,54 +166,58 @@ private:
     polls_.polled(begun, steady_now());
   }
 
-  /// Moves writes from the queue into the group until it is full.
-  void take_group(std::vector<partition_write>& group, std::map<partition_id, group_answer>& answers) {
+  /// Moves writes from the queue into the group until it is full. `answers` ascend by partition.
+  void take_group(std::vector<partition_write>& group, std::vector<group_answer>& answers) {
     std::size_t sum = 0;
     while (!waiting_.empty()) {
       auto& next = waiting_.front();
       auto partition = next.work.partition;
-      auto is_new = !answers.contains(partition);
+      auto answer = std::ranges::lower_bound(answers, partition, {}, &group_answer::partition);
+      auto is_new = answer == answers.end() || answer->partition != partition;
       if (is_new && answers.size() >= std::max<std::size_t>(options_.group_partitions_max, 1))
         return;
       for (const auto& written : next.work.entries)
         sum += written.weight();
       if (sum > options_.group_bytes_max && !group.empty())
         return;
-      auto& answer = answers.try_emplace(partition, group_answer{next.sequence, {}, {}}).first->second;
-      answer.last = next.sequence;
-      answer.client = std::move(next.client);
+      if (is_new)
+        answer = answers.insert(answer, {partition, next.sequence, {}, {}});
+      answer->last = next.sequence;
+      answer->client = std::move(next.client);
       group.push_back(std::move(next.work));
       waiting_.pop_front();
     }
   }
 
-  void write(const std::vector<partition_write>& group, const std::map<partition_id, group_answer>& answers) {
+  void write(const std::vector<partition_write>& group, const std::vector<group_answer>& answers) {
     auto written = try_write(group);
     if (written.ok()) {
-      std::optional<detail::turn> woken; // an idle writer acknowledges the entries on its own thread
-      if (options_.detached && waiting_.empty() && cafx::mailbox_is_empty(this))
+      // An idle writer acknowledges the entries on its own thread. For few partitions, that is also faster than a wake-up.
+      std::optional<detail::turn> woken;
+      if (options_.detached && (!gatherer_.is_crowded() || (waiting_.empty() && cafx::mailbox_is_empty(this))))
         woken.emplace(system());
-      for (const auto& [partition, to] : answers)
-        send(to.client, wal_written{partition, to.last, {}});
+      for (const auto& to : answers)
+        caf::anon_send(to.client, wal_written{to.partition, to.last, {}});
       return;
     }
     // With these errors, the log has written nothing, so the valid partitions of the group get a second attempt.
     auto code = written.error().code;
     auto was_refused = code == status::invalid_argument || code == status::payload_too_large;
-    for (const auto& [partition, to] : answers) {
+    for (const auto& to : answers) {
       if (!was_refused || answers.size() == 1) {
-        give_up(partition, to, written.error().message);
+        give_up(to, written.error().message);
         continue;
       }
       std::vector<partition_write> own;
-      auto is_own = [id = partition](const partition_write& x) { return x.partition == id; };
+      auto is_own = [id = to.partition](const partition_write& x) { return x.partition == id; };
       std::copy_if(group.begin(), group.end(), std::back_inserter(own), is_own);
-      write(own, {{partition, to}});
+      write(own, {to});
     }
   }
 
   /// The failed write may be on disk or not, so no other write of this partition may follow.
-  void give_up(partition_id partition, const group_answer& to, const std::string& why) {
+  void give_up(const group_answer& to, const std::string& why) {
+    auto partition = to.partition;
     failures_.emplace(partition, why);
     component_logger("wal")->error("partition {}: {}", partition.value(), why);
     send(to.client, wal_written{partition, to.first, why});

@@ -81,6 +81,31 @@ CAF_TEST(a leader with a stalled disk transfers leadership until its disk recove
   }
 }
 
+CAF_TEST(large rounds commit in order while the leader still writes an earlier one) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    cluster_options options;
+    options.seed = seed;
+    virtual_cluster cluster{options};
+    stalling_disks disks{cluster, 3};
+    cluster.start_all();
+    cluster.propose_surely(p, "0");
+    auto leader = cluster.leader_of(p);
+    cluster.scheduler.settle();
+    auto begun = cluster.now();
+    std::vector<pending_ptr<propose_result>> answers;
+    for (auto i = 1; i <= 500; ++i)
+      answers.push_back(cluster.propose_later(leader, p, std::to_string(i)));
+    disks.stall(leader, [&] { return answers[300]->done(); });
+    CAF_CHECK(cluster.await(answers.back()).code == status::success);
+    CAF_CHECK(cluster.now() == begun); // no tick was needed to release the entries
+    cluster.check_replicas();
+    auto lines = cluster.journal_of(another(leader)).of(p);
+    CAF_REQUIRE_EQUAL(lines.size(), 501u);
+    for (std::size_t i = 0; i < lines.size(); ++i)
+      CAF_REQUIRE_EQUAL(lines[i].payload, std::to_string(i));
+  }
+}
+
 CAF_TEST(a short stall of all disks ends with a transfer and not with a group without a leader) {
   cluster_options options;
   options.adjust = [](raft_config& x) {

@@ -82,7 +82,7 @@ CAF_TEST(a busy follower allocates for each frame and not for each entry) {
 }
 
 CAF_TEST(a busy queue allocates again only after it has shrunk) {
-  busy_deque<entry> queue;
+  ring_queue<entry> queue;
   auto allocations_of_round = [&] {
     auto before = test::allocation_count();
     for (auto i = 0; i < 100; ++i)
@@ -92,8 +92,6 @@ CAF_TEST(a busy queue allocates again only after it has shrunk) {
     return test::allocation_count() - before;
   };
   auto first = allocations_of_round();
-  for (auto i = 0; i < 4; ++i) // the table of the blocks reaches its size
-    allocations_of_round();
   CAF_CHECK_EQUAL(allocations_of_round(), 0u);
   queue.shrink();
   CAF_CHECK_EQUAL(allocations_of_round(), first);

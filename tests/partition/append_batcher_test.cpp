@@ -67,6 +67,36 @@ CAF_TEST(enough proposals wait only for the current write) {
   }
 }
 
+CAF_TEST(a very large round waits for nothing on a fast disk) {
+  round(0);
+  entries.became_durable(now + append_batcher::fast_write_time - 1us);
+  for (auto i = 0; i < 2; ++i) {
+    round(1000);
+    for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n) {
+      CAF_CHECK(holds(true, true) && !entries.overlaps());
+      entries.proposed(1);
+    }
+    CAF_CHECK(!holds(true, true) && entries.overlaps());
+  }
+}
+
+CAF_TEST(a very large round waits for the current write on a slow disk) {
+  round(0);
+  entries.became_durable(now + append_batcher::fast_write_time);
+  for (std::size_t n = 0; n < 2 * append_batcher::overlap_proposals; ++n)
+    entries.proposed(1);
+  CAF_CHECK(holds(true) && !entries.overlaps());
+}
+
+CAF_TEST(a disk remains fast although large writes take longer) {
+  round(0);
+  entries.became_durable(now);
+  for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n)
+    entries.proposed(1);
+  entries.became_durable(now + append_batcher::gather_time_max - 1us);
+  CAF_CHECK(entries.overlaps());
+}
+
 CAF_TEST(nothing waits longer than the time allowed after the last write) {
   round(3);
   entries.proposed(10);

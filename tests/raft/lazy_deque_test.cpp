@@ -100,18 +100,3 @@ CAF_TEST(an empty queue releases its items) {
   x.clear();
   CAF_CHECK_EQUAL(watched.use_count(), 1);
 }
-
-CAF_TEST(a busy queue that has kept its memory is like a new one) {
-  busy_deque<int> x;
-  for (auto i = 0; i < 1000; ++i)
-    x.push_back(i);
-  x.erase(x.begin(), x.begin() + 990);
-  x.shrink();
-  CAF_CHECK(x.size() == 10 && x.front() == 990);
-  x.erase(x.begin(), x.end());
-  CAF_CHECK(x.empty() && x.begin() == x.end() && x == busy_deque<int>{});
-  x.erase(x.begin(), x.end());
-  auto copy = x;
-  x.push_back(7);
-  CAF_CHECK(copy.empty() && x.size() == 1 && x != copy);
-}

@@ -97,6 +97,14 @@ CAF_TEST(the majority index agrees with counting for every small group) {
   CAF_CHECK_EQUAL(majority_of({3, 3, 3}).value(), 3u);
 }
 
+CAF_TEST(the majority index of a large group is its median) {
+  std::vector<std::uint64_t> reached;
+  for (std::uint64_t size = 1; size <= 20; ++size) {
+    reached.push_back(size);
+    CAF_CHECK_EQUAL(majority_of(reached).value(), (size + 1) / 2);
+  }
+}
+
 CAF_TEST(an empty group commits no entry and elects no leader) {
   CAF_CHECK_EQUAL(majority_index({}, [](node_id) { return log_index{9}; }).value(), 0u);
   CAF_CHECK(tally({}, nodes({1}), {}) != vote_result::won);

@@ -9,8 +9,8 @@
 
 #include "actors/common/node_budget.hpp"
 #include "actors/peers/node_request.hpp"
-#include "actors/raft/lazy_deque.hpp"
 #include "actors/raft/proposal_callers.hpp"
+#include "actors/raft/ring_queue.hpp"
 #include "kommander/messages.hpp"
 
 namespace kommander {
@@ -86,7 +86,7 @@ struct waiting_caller {
 /// Callers by their ids, which ascend. Most answers go to the oldest callers first.
 class caller_queue {
 public:
-  proposal_id add(caller to, std::optional<open_charge> charge = std::nullopt) {
+  proposal_id add(caller&& to, std::optional<open_charge> charge = std::nullopt) {
     callers_.push_back({std::move(to), charge});
     return proposal_id{first_ + callers_.size() - 1};
   }
@@ -104,18 +104,18 @@ public:
     return result;
   }
 
-  busy_deque<waiting_caller> take_all() {
+  ring_queue<waiting_caller> take_all() {
     first_ += callers_.size();
     return std::exchange(callers_, {});
   }
 
   /// Releases the unused memory of the queue.
-  void shrink() noexcept {
+  void shrink() {
     callers_.shrink();
   }
 
 private:
-  busy_deque<waiting_caller> callers_;
+  ring_queue<waiting_caller> callers_;
   std::uint64_t first_ = 1;
 };
 

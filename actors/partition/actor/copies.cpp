@@ -91,7 +91,7 @@ bool partition_impl::awaits_copy() const noexcept {
 
 /// Returns the entries behind the next wanted state to `undelivered_`.
 void partition_impl::keep_back(std::vector<entry>& all) {
-  for (std::size_t i = 0; i + 1 < all.size(); ++i) {
+  for (std::size_t i = 0; !copies_.empty() && i + 1 < all.size(); ++i) {
     auto is_wanted = [&](const auto& each) { return each.second.waits && each.second.at <= all[i].index; };
     if (same_proposal(all[i], all[i + 1]) || std::ranges::none_of(copies_, is_wanted))
       continue;
@@ -104,7 +104,7 @@ void partition_impl::keep_back(std::vector<entry>& all) {
 
 /// The state machine rests after entry `index`: the copies of this state begin.
 void partition_impl::begin_copies(log_index index) {
-  if (core_.log().splits_proposal(index))
+  if (copies_.empty() || core_.log().splits_proposal(index))
     return;
   for (auto& [number, copy] : copies_)
     if (copy.waits && copy.at <= index) {

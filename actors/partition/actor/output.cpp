@@ -24,8 +24,14 @@ constexpr std::chrono::seconds missing_log_interval{10};
 
 void partition_impl::stepped(std::size_t inputs) {
   inputs_ += inputs;
-  if (!flushing_ && works() && (inputs_ >= inputs_per_flush_max || cafx::mailbox_is_empty(this)))
+  if (flushing_ || !works())
+    return;
+  if (batcher_.overlaps()) {
+    detail::turn links{system()}; // they would wait for this thread, which has more proposals to handle
     flush();
+  } else if (inputs_ >= inputs_per_flush_max || cafx::mailbox_is_empty(this)) {
+    flush();
+  }
 }
 
 void partition_impl::flush(bool may_gather) {
@@ -85,7 +91,7 @@ void partition_impl::write(raft_output& out) {
   partition_write work{partition_, out.state, out.truncate_from, std::move(out.append), hint, out.install, {}};
   if (out.install)
     work.kept = std::exchange(installed_state_, std::nullopt); // empty if the state machine already had the state
-  send(parts_.writer, wal_write{std::move(work), out.write, caf::actor_cast<partition_actor>(this)});
+  caf::anon_send(parts_.writer, wal_write{std::move(work), out.write, caf::actor_cast<partition_actor>(this)});
 }
 
 void partition_impl::send_messages(std::vector<raft_message>& messages) {
@@ -112,7 +118,7 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
         batch.push_back(std::move(message));
     std::erase_if(messages, is_for_peer);
     if (auto found = links->find(without_disk(peer)); found != links->end())
-      send(found->second.link, link_send{std::move(batch)});
+      caf::anon_send(found->second.link, link_send{std::move(batch)});
   }
 }
 

@@ -55,8 +55,8 @@ private:
 
   caf::result<propose_result> on_propose(propose& request);
   caf::result<propose_batch_result> on_batch(propose_batch& request);
-  void submit(propose& request, caller to);
-  proposal_id step_proposal(propose_input input, caller to, open_charge charge);
+  void submit(propose& request, caller&& to);
+  proposal_id step_proposal(propose_input input, caller&& to, open_charge charge);
   propose_result not_proposed(propose_result result);
   caf::result<propose_result> on_decision(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision);
   caf::result<propose_result> on_checkpoint();
@@ -175,7 +175,7 @@ private:
   // -- output -----------------------------------------------------------------------------------------------------
 
   /// Ends every handler, even one without an input, because earlier inputs may wait. The actor takes the core's output
-  /// when its mailbox is empty, or after many inputs.
+  /// when its mailbox is empty, after many inputs, or with a very large round of proposals.
   void stepped(std::size_t inputs = 1);
 
   /// Passes an input to the core while a handler or `flush` runs, which then takes the output.
@@ -289,7 +289,7 @@ private:
   void check_skips();
   std::optional<caf::result<propose_result>> skip(const hlc_timestamp& ticket);
   /// Answers now, or after the state machine has applied the entry.
-  void answer_applied(caller to, const core_reply& reply);
+  void answer_applied(caller&& to, const core_reply& reply);
   /// False if the answer must still wait.
   bool try_answer(late_answer& late);
 
@@ -455,7 +455,7 @@ private:
 
   // -- answers and failure ----------------------------------------------------------------------------------------
 
-  void answer(caller to, const core_reply& reply);
+  void answer(caller&& to, const core_reply& reply);
   propose_result result_of(const core_reply& reply);
   read_result read_result_of(const core_reply& reply, const read_promise& to) const;
   /// Returns the charge of an answered proposal, and measures its time.

@@ -34,10 +34,9 @@ queue_cost cost_of(const propose_batch& request) noexcept {
 }
 
 caf::result<propose_result> partition_impl::on_propose(propose& request) {
-  auto promise = make_response_promise<propose_promise>();
-  submit(request, promise);
+  submit(request, make_response_promise<propose_promise>());
   stepped();
-  return promise;
+  return caf::delegated<propose_result>{};
 }
 
 caf::result<propose_batch_result> partition_impl::on_batch(propose_batch& request) {
@@ -71,7 +70,7 @@ caf::result<propose_batch_result> partition_impl::on_batch(propose_batch& reques
 }
 
 /// Passes a proposal to the core, or answers it at once.
-void partition_impl::submit(propose& request, caller to) {
+void partition_impl::submit(propose& request, caller&& to) {
   auto cost = cost_of(request);
   if (auto early = answer_early(request)) {
     suspect_leader();
@@ -95,7 +94,7 @@ void partition_impl::submit(propose& request, caller to) {
   step_proposal(std::move(input), std::move(to), {cost, at});
 }
 
-proposal_id partition_impl::step_proposal(propose_input input, caller to, open_charge charge) {
+proposal_id partition_impl::step_proposal(propose_input input, caller&& to, open_charge charge) {
   std::size_t weight = 0;
   for (const auto& proposed : input.entries)
     weight += proposed.payload.size() + 1;

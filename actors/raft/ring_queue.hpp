@@ -1,0 +1,125 @@
+/// Queue on the way of each entry. Its items lie in one block, so an access follows one pointer, and a steady load allocates
+/// nothing. With many partitions, each further pointer would be a cache miss. Pure.
+#pragma once
+
+#include <algorithm>
+#include <bit>
+#include <cstddef>
+#include <memory>
+#include <utility>
+
+namespace kommander {
+
+/// `push_back` and `shrink` may move all items. A new queue has no memory.
+template <class T>
+class ring_queue {
+public:
+  ring_queue() = default;
+
+  ring_queue(const ring_queue& other) : ring_queue{} {
+    for (std::size_t i = 0; i < other.size_; ++i)
+      push_back(T{other[i]});
+  }
+
+  ring_queue(ring_queue&& other) noexcept {
+    swap(other);
+  }
+
+  ring_queue& operator=(ring_queue other) noexcept {
+    swap(other);
+    return *this;
+  }
+
+  ~ring_queue() {
+    clear();
+  }
+
+  [[nodiscard]] bool empty() const noexcept {
+    return size_ == 0;
+  }
+
+  [[nodiscard]] std::size_t size() const noexcept {
+    return size_;
+  }
+
+  // As in the standard library, an item must exist to be read or removed.
+
+  T& operator[](std::size_t position) noexcept {
+    return *place_of(position);
+  }
+
+  const T& operator[](std::size_t position) const noexcept {
+    return *place_of(position);
+  }
+
+  const T& front() const noexcept {
+    return *place_of(0);
+  }
+
+  const T& back() const noexcept {
+    return *place_of(size_ - 1);
+  }
+
+  /// `item` must not be in this queue.
+  void push_back(T&& item) {
+    if (size_ == capacity_)
+      move_to_block(std::max(2 * capacity_, capacity_min));
+    std::construct_at(place_of(size_), std::move(item));
+    ++size_;
+  }
+
+  void pop_front() noexcept {
+    std::destroy_at(place_of(0));
+    first_ = --size_ == 0 ? 0 : first_ + 1; // the processor's cache may still hold the beginning of the block
+  }
+
+  void pop_back() noexcept {
+    std::destroy_at(place_of(--size_));
+  }
+
+  /// Removes all items, and releases the memory.
+  void clear() noexcept {
+    while (!empty())
+      pop_back();
+    if (block_ != nullptr)
+      std::allocator<T>{}.deallocate(std::exchange(block_, nullptr), std::exchange(capacity_, 0));
+  }
+
+  /// Releases the memory of an empty queue, and most of the unused memory of another one.
+  void shrink() {
+    if (empty())
+      clear();
+    else if (size_ < capacity_ / 4)
+      move_to_block(std::bit_ceil(2 * size_));
+  }
+
+private:
+  static constexpr std::size_t capacity_min = 4;
+
+  T* place_of(std::size_t position) const noexcept {
+    return block_ + ((first_ + position) & (capacity_ - 1));
+  }
+
+  void move_to_block(std::size_t capacity) {
+    ring_queue moved;
+    moved.block_ = std::allocator<T>{}.allocate(capacity);
+    moved.capacity_ = capacity;
+    for (; moved.size_ < size_; ++moved.size_)
+      std::construct_at(moved.place_of(moved.size_), std::move(*place_of(moved.size_)));
+    swap(moved);
+  }
+
+  void swap(ring_queue& other) noexcept {
+    std::swap(block_, other.block_);
+    std::swap(capacity_, other.capacity_);
+    std::swap(first_, other.first_);
+    std::swap(size_, other.size_);
+  }
+
+  T* block_ = nullptr;
+  std::size_t capacity_ = 0; ///< A power of two. 0: no block.
+  std::size_t first_ = 0;    ///< Position of the first item in the block, modulo the capacity.
+  std::size_t size_ = 0;
+};
+
+} // namespace kommander
