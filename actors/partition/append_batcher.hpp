@@ -32,6 +32,10 @@ public:
   /// A disk is fast if a write has ended within this time. On a slower disk, a second sync costs more than the overlap saves.
   static constexpr duration fast_write_time = std::chrono::milliseconds{1};
 
+  /// A disk is no longer fast after `slow_writes_max` writes in a row that take this time.
+  static constexpr duration slow_write_time = std::chrono::milliseconds{10};
+  static constexpr unsigned slow_writes_max = 16;
+
   /// Maximum number of turns for which entries wait for answered callers.
   static constexpr unsigned turns_max = 4;
 
@@ -52,9 +56,10 @@ public:
     written_at_ = now;
   }
 
-  /// Notes the end of the last write.
-  void became_durable(time_point now) noexcept {
-    disk_is_fast_ = disk_is_fast_ || now - written_at_ < fast_write_time;
+  /// Notes the duration of a write. Large writes take longer than `fast_write_time` on each disk, so they prove nothing.
+  void write_took(duration took) noexcept {
+    slow_writes_ = took < slow_write_time ? 0 : slow_writes_ + 1;
+    disk_is_fast_ = took < fast_write_time || (disk_is_fast_ && slow_writes_ < slow_writes_max);
   }
 
   /// True if the new entries should leave now, even if more proposals are in the mailbox.
@@ -100,6 +105,7 @@ private:
   unsigned turns_left_ = 0;
   bool turn_asked_ = false;
   bool disk_is_fast_ = false;
+  unsigned slow_writes_ = 0; ///< In a row.
   time_point written_at_{};
 };
 

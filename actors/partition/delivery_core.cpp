@@ -47,12 +47,12 @@ void delivery_core::push(std::vector<entry> committed) {
 }
 
 std::optional<delivery_batch> delivery_core::next() {
-  if (outstanding_ != handled_ || waiting_.empty() || left_out_.contains(waiting_.front().index))
+  if (outstanding_ != handled_ || waiting_.empty() || left_out_.contains(queued().front().index))
     return std::nullopt;
   delivery_batch batch;
-  batch.restore = waiting_.front().index <= restore_until_;
+  batch.restore = queued().front().index <= restore_until_;
   std::size_t count = 0;
-  for (const auto& next : waiting_) { // after `skip_silent`, the first one needs delivery
+  for (const auto& next : queued()) { // after `skip_silent`, the first one needs delivery
     auto is_step = next.kind == entry_kind::control;
     auto is_alone = needs_delivery(next) && (is_step || (!batch.restore && next.index <= single_until_));
     if ((next.index <= restore_until_) != batch.restore || (is_alone && count > 0) || left_out_.contains(next.index))
@@ -71,9 +71,14 @@ std::optional<delivery_batch> delivery_core::next() {
 std::vector<entry> delivery_core::take_waiting(std::size_t count) {
   if (count == waiting_.size())
     return std::exchange(waiting_, {});
-  auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(count);
-  std::vector<entry> taken{std::move_iterator{waiting_.begin()}, std::move_iterator{end}};
-  waiting_.erase(waiting_.begin(), end);
+  auto first = waiting_.begin() + static_cast<std::ptrdiff_t>(taken_);
+  auto end = first + static_cast<std::ptrdiff_t>(count);
+  std::vector<entry> taken{std::move_iterator{first}, std::move_iterator{end}};
+  taken_ += count;
+  if (2 * taken_ >= waiting_.size()) { // not each time, because many small messages may follow
+    waiting_ = std::vector<entry>{std::move_iterator{end}, std::move_iterator{waiting_.end()}};
+    taken_ = 0;
+  }
   return taken;
 }
 
@@ -81,7 +86,7 @@ void delivery_core::stopped(std::vector<entry> rest) {
   if (outstanding_ > rest.back().index)
     rest.push_back(silent_entry(outstanding_));
   if (!gave_up_)
-    waiting_.insert(waiting_.begin(), rest.begin() + 1, rest.end());
+    waiting_.insert(waiting_.begin() + static_cast<std::ptrdiff_t>(taken_), rest.begin() + 1, rest.end());
   outstanding_ = only_ = rest.front().index;
   handled_ = only_ - 1;
 }
@@ -113,14 +118,14 @@ void delivery_core::skip_until(log_index index) {
 void delivery_core::installed(replicated_state state) {
   state_ = std::move(state);
   handled_ = outstanding_ = skip_until_ = taken_over_ = began_ = state_.index();
-  take_waiting(waiting_.size());
+  take_waiting(queued().size());
   gave_up_ = false;
 }
 
 /// Marks the first entries as handled while they need no delivery.
 void delivery_core::skip_silent() {
   std::size_t count = 0;
-  for (const auto& next : waiting_) {
+  for (const auto& next : queued()) {
     if (needs_delivery(next) && !is_left_out(next.index))
       break;
     handled_ = outstanding_ = next.index;

@@ -13,6 +13,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include "actors/raft/configuration.hpp"
@@ -65,7 +66,7 @@ public:
   /// Ends delivery, and drops the entries that wait.
   void give_up() {
     gave_up_ = true;
-    take_waiting(waiting_.size());
+    take_waiting(queued().size());
   }
 
   [[nodiscard]] bool has_given_up() const noexcept {
@@ -130,17 +131,21 @@ public:
 
   /// Number of waiting entries, including those of the outstanding message.
   [[nodiscard]] std::size_t waiting() const noexcept {
-    return waiting_.size() + distance(handled_, outstanding_);
+    return queued().size() + distance(handled_, outstanding_);
   }
 
   /// True if an entry after the outstanding message matches.
   [[nodiscard]] bool has_waiting(const auto& matches) const {
-    return std::ranges::any_of(waiting_, [&](const entry& each) { return needs_delivery(each) && matches(each); });
+    return std::ranges::any_of(queued(), [&](const entry& each) { return needs_delivery(each) && matches(each); });
   }
 
 private:
   static bool needs_delivery(const entry& waiting) noexcept {
     return waiting.kind != entry_kind::noop;
+  }
+
+  [[nodiscard]] std::span<const entry> queued() const noexcept {
+    return std::span{waiting_}.subspan(taken_);
   }
 
   /// Removes the first `count` waiting entries, and returns them.
@@ -154,6 +159,7 @@ private:
   replicated_state state_;
   /// A `noop` stands for each entry that needs no delivery. Usually, the vector of `push` becomes the next message.
   std::vector<entry> waiting_;
+  std::size_t taken_ = 0; ///< Number of entries at the beginning of `waiting_` that no longer wait.
   std::map<log_index, entry_outcome> outcomes_;
   log_index handled_;
   log_index outstanding_; ///< Last index of the outstanding message; `handled_`: none.

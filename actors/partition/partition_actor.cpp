@@ -202,10 +202,8 @@ void partition_impl::on_tick() {
 void partition_impl::on_written(const wal_written& written) {
   if (written.failure.empty())
     last_durable_ = written.sequence;
-  auto at = now();
-  disk_.ended(written.sequence, at);
-  if (last_durable_ == last_written_)
-    batcher_.became_durable(at);
+  if (auto took = disk_.ended(written.sequence, now()))
+    batcher_.write_took(*took);
   storing_ = false;
   if (stopping_)
     return written.failure.empty() ? continue_stop() : quit();

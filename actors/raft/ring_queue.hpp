@@ -42,6 +42,11 @@ public:
     return size_;
   }
 
+  /// Returns the number of items that fit into the present block.
+  [[nodiscard]] std::size_t capacity() const noexcept {
+    return capacity_;
+  }
+
   // As in the standard library, an item must exist to be read or removed.
 
   T& operator[](std::size_t position) noexcept {
@@ -64,6 +69,8 @@ public:
   void push_back(T&& item) {
     if (size_ == capacity_)
       move_to_block(std::max(2 * capacity_, capacity_min));
+    else if (capacity_ > kept_capacity_max)
+      shrink_to(kept_capacity_max);
     std::construct_at(place_of(size_), std::move(item));
     ++size_;
   }
@@ -89,12 +96,20 @@ public:
   void shrink() {
     if (empty())
       clear();
-    else if (size_ < capacity_ / 4)
-      move_to_block(std::bit_ceil(2 * size_));
+    else
+      shrink_to(capacity_min);
   }
 
 private:
   static constexpr std::size_t capacity_min = 4;
+
+  /// Capacity that a queue keeps after a peak, even if it is never idle.
+  static constexpr std::size_t kept_capacity_max = 2048;
+
+  void shrink_to(std::size_t least) {
+    if (size_ < capacity_ / 4)
+      move_to_block(std::max(least, std::bit_ceil(2 * size_)));
+  }
 
   T* place_of(std::size_t position) const noexcept {
     return block_ + ((first_ + position) & (capacity_ - 1));

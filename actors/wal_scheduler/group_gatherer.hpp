@@ -24,7 +24,7 @@ public:
   /// `writes_max`: the number of writes in a full group.
   explicit group_gatherer(std::size_t writes_max) noexcept : writes_max_{writes_max} {}
 
-  /// True if many partitions have written recently.
+  /// True if the recent groups had many writes.
   [[nodiscard]] bool is_crowded() const noexcept {
     return mean_writes_ >= mean_writes_min;
   }

@@ -60,7 +60,7 @@ public:
 
 private:
   /// Writes that arrive during a group write wait in the mailbox. All of them go into the next group. The mailbox does
-  /// become empty, because partitions wait for their answers.
+  /// become empty, because each partition limits its unanswered writes.
   void gather(wal_write&& request) {
     if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
       send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
@@ -192,7 +192,7 @@ private:
   void write(const std::vector<partition_write>& group, const std::vector<group_answer>& answers) {
     auto written = try_write(group);
     if (written.ok()) {
-      // An idle writer acknowledges the entries on its own thread. For few partitions, that is also faster than a wake-up.
+      // An idle writer acknowledges the entries on its own thread. For a few writes, that is also faster than a wake-up.
       std::optional<detail::turn> woken;
       if (options_.detached && (!gatherer_.is_crowded() || (waiting_.empty() && cafx::mailbox_is_empty(this))))
         woken.emplace(system());

@@ -68,8 +68,7 @@ CAF_TEST(enough proposals wait only for the current write) {
 }
 
 CAF_TEST(a very large round waits for nothing on a fast disk) {
-  round(0);
-  entries.became_durable(now + append_batcher::fast_write_time - 1us);
+  entries.write_took(append_batcher::fast_write_time - 1us);
   for (auto i = 0; i < 2; ++i) {
     round(1000);
     for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n) {
@@ -81,19 +80,24 @@ CAF_TEST(a very large round waits for nothing on a fast disk) {
 }
 
 CAF_TEST(a very large round waits for the current write on a slow disk) {
-  round(0);
-  entries.became_durable(now + append_batcher::fast_write_time);
+  entries.write_took(append_batcher::fast_write_time);
   for (std::size_t n = 0; n < 2 * append_batcher::overlap_proposals; ++n)
     entries.proposed(1);
   CAF_CHECK(holds(true) && !entries.overlaps());
 }
 
-CAF_TEST(a disk remains fast although large writes take longer) {
-  round(0);
-  entries.became_durable(now);
+CAF_TEST(a disk remains fast until many writes in a row are slow) {
+  entries.write_took(100us);
   for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n)
     entries.proposed(1);
-  entries.became_durable(now + append_batcher::gather_time_max - 1us);
+  entries.write_took(1s);
+  entries.write_took(append_batcher::slow_write_time - 1us);
+  for (unsigned n = 0; n < append_batcher::slow_writes_max; ++n) {
+    CAF_CHECK(entries.overlaps());
+    entries.write_took(append_batcher::slow_write_time);
+  }
+  CAF_CHECK(!entries.overlaps());
+  entries.write_took(100us);
   CAF_CHECK(entries.overlaps());
 }
 

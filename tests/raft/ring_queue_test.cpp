@@ -47,6 +47,19 @@ CAF_TEST(a ring has the items of a deque while it wraps around and changes its s
   }
 }
 
+CAF_TEST(a ring releases the memory of a peak while it stays in use) {
+  ring_queue<int> queue;
+  for (auto i = 0; i < 60'000; ++i)
+    queue.push_back(int{i});
+  while (queue.size() > 10)
+    queue.pop_front();
+  queue.push_back(60'000);
+  CAF_CHECK_EQUAL(queue.capacity(), 2048u);
+  queue.shrink();
+  CAF_CHECK_EQUAL(queue.capacity(), 32u);
+  CAF_CHECK(queue.size() == 11 && queue.front() == 59'990 && queue.back() == 60'000);
+}
+
 CAF_TEST(a copy of a ring is independent and a moved ring is empty) {
   ring_queue<std::string> queue;
   for (const auto* text : {"a", "b", "c"})

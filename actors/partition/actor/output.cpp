@@ -118,7 +118,7 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
         batch.push_back(std::move(message));
     std::erase_if(messages, is_for_peer);
     if (auto found = links->find(without_disk(peer)); found != links->end())
-      caf::anon_send(found->second.link, link_send{std::move(batch)});
+      send(found->second.link, link_send{std::move(batch)});
   }
 }
 

@@ -100,8 +100,10 @@ proposal_id partition_impl::step_proposal(propose_input input, caller&& to, open
     weight += proposed.payload.size() + 1;
   auto id = callers_.add(std::move(to), charge);
   input.id = id;
-  batcher_.proposed(weight);
+  auto last = core_.log().last();
   step(std::move(input));
+  if (core_.log().last() > last) // otherwise the core has refused it
+    batcher_.proposed(weight);
   return id;
 }
 
