@@ -52,7 +52,7 @@ public:
     auto deadline = clock::now() + 60s;
     while (clock::now() < deadline) {
       for (std::uint32_t node = 1; node <= 3; ++node) {
-        if (propose_at(node))
+        if (propose_at(node, false)) // a follower that forwards the proposal would look like the leader
           return node;
       }
       std::this_thread::sleep_for(1ms);
@@ -60,8 +60,19 @@ public:
     return 0;
   }
 
+  /// Waits until each node reaches the leader, because a node that still starts would change the next election.
+  /// False after a minute.
+  bool await_all() {
+    auto deadline = clock::now() + 60s;
+    for (std::uint32_t node = 1; node <= 3; ++node)
+      for (; !propose_at(node, true); std::this_thread::sleep_for(1ms))
+        if (clock::now() >= deadline)
+          return false;
+    return true;
+  }
+
 private:
-  bool propose_at(std::uint32_t node) {
+  bool propose_at(std::uint32_t node, bool forwards) {
     if (processes_[node - 1].id() == 0)
       return false;
     auto& handle = handles_[node - 1];
@@ -72,7 +83,9 @@ private:
       handle = *connected;
     }
     auto committed = false;
-    self_->request(handle, 1s, propose{partition_id{1}, "bench", bytes{"failover"}})
+    propose request{partition_id{1}, "bench", bytes{"failover"}};
+    request.forward = forwards;
+    self_->request(handle, 1s, std::move(request))
       .receive([&](const propose_result& x) { committed = x.code == status::success; },
                [&](const caf::error&) { handle = raft_actor{}; });
     return committed;
@@ -94,7 +107,7 @@ int run_failover(bench_options options) {
   cluster nodes{system, options};
   std::vector<double> milliseconds;
   for (std::uint32_t trial = 1; trial <= options.trials; ++trial) {
-    auto leader = nodes.commit_one();
+    auto leader = nodes.await_all() ? nodes.commit_one() : 0;
     if (leader == 0) {
       std::fprintf(stderr, "no write committed within a minute\n");
       return 1;
