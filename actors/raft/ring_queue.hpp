@@ -8,6 +8,10 @@
 #include <memory>
 #include <utility>
 
+#ifdef __SANITIZE_ADDRESS__
+#  include <sanitizer/asan_interface.h>
+#endif
+
 namespace kommander {
 
 /// `push_back` and `shrink` may move all items. A new queue has no memory.
@@ -71,17 +75,20 @@ public:
       move_to_block(std::max(2 * capacity_, capacity_min));
     else if (capacity_ > kept_capacity_max)
       shrink_to(kept_capacity_max);
+#ifdef __SANITIZE_ADDRESS__
+    __asan_unpoison_memory_region(place_of(size_), sizeof(T));
+#endif
     std::construct_at(place_of(size_), std::move(item));
     ++size_;
   }
 
   void pop_front() noexcept {
-    std::destroy_at(place_of(0));
+    remove(place_of(0));
     first_ = --size_ == 0 ? 0 : first_ + 1; // the processor's cache may still hold the beginning of the block
   }
 
   void pop_back() noexcept {
-    std::destroy_at(place_of(--size_));
+    remove(place_of(--size_));
   }
 
   /// Removes all items, and releases the memory.
@@ -105,6 +112,13 @@ private:
 
   /// Capacity that a queue keeps after a peak, even if it is never idle.
   static constexpr std::size_t kept_capacity_max = 2048;
+
+  static void remove(T* item) noexcept {
+    std::destroy_at(item);
+#ifdef __SANITIZE_ADDRESS__ // so that it still finds references to removed items
+    __asan_poison_memory_region(item, sizeof(T));
+#endif
+  }
 
   void shrink_to(std::size_t least) {
     if (size_ < capacity_ / 4)

@@ -59,6 +59,23 @@ CAF_TEST(committed commands reach the state machine in their own vector) {
   CAF_CHECK(batch->entries.data() == memory);
 }
 
+CAF_TEST(the rest of a stopped message comes before the entries that already wait) {
+  delivery_core core{replicated_state{log_index{0}}, log_index{3}};
+  core.push(entries(1, {command, command, command, command, command, command, command}));
+  auto first = core.next().value();
+  CAF_REQUIRE_EQUAL(indexes(first), (numbers{1, 2, 3}));
+  auto stopped = entries(2, {command, command});
+  stopped.back().payload = bytes{"third"};
+  core.stopped(stopped);
+  CAF_CHECK_EQUAL(core.waiting(), 6u);
+  core.answered();
+  auto rest = core.next().value();
+  CAF_CHECK(rest.entries == std::vector{stopped.back()});
+  core.answered();
+  auto later = core.next().value();
+  CAF_CHECK_EQUAL(indexes(later), (numbers{4, 5, 6, 7}));
+}
+
 CAF_TEST(entries for the library need no message) {
   delivery_core core{replicated_state{log_index{0}}, log_index{0}};
   core.push(entries(1, {noop, noop}));

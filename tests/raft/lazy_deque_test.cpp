@@ -79,7 +79,9 @@ CAF_TEST(a part of the queue or all of it can be erased) {
 CAF_TEST(a copy is independent and a moved queue is empty) {
   auto x = filled(3);
   auto y = x;
+  CAF_CHECK(x == y);
   y.pop_front();
+  CAF_CHECK(x != y);
   CAF_CHECK_EQUAL(x.size(), 3u);
   CAF_CHECK_EQUAL(y.size(), 2u);
   auto z = std::exchange(x, {});

@@ -86,3 +86,18 @@ CAF_TEST(a ring destroys each item when it leaves) {
   }
   CAF_CHECK_EQUAL(watched.use_count(), 1);
 }
+
+#ifdef __SANITIZE_ADDRESS__
+CAF_TEST(the sanitizer finds references to items that have left a ring) {
+  ring_queue<std::string> queue;
+  for (const auto* text : {"a", "b", "c"})
+    queue.push_back(text);
+  const auto* first = &queue.front();
+  const auto* last = &queue.back();
+  queue.pop_front();
+  queue.pop_back();
+  CAF_CHECK(__asan_address_is_poisoned(first) && __asan_address_is_poisoned(last));
+  queue.push_back("d");
+  CAF_CHECK(!__asan_address_is_poisoned(last));
+}
+#endif
