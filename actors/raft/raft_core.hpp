@@ -427,6 +427,7 @@ private:
   [[nodiscard]] bool hears_leader(bool pre_vote) const noexcept;
   [[nodiscard]] duration draw_timeout();
   [[nodiscard]] duration follower_timeout();
+  [[nodiscard]] duration timeout_of(const follower& self) const noexcept;
   [[nodiscard]] duration first_timeout();
   [[nodiscard]] bool is_new_group() const noexcept;
   bool wait_for_turn();

@@ -16,6 +16,9 @@ constexpr int patience_timeouts = 4;
 /// that cannot hear the answers would repeat its request without end.
 constexpr unsigned repeated_votes_max = 8;
 
+/// The first candidate of a group uses only this part of the range of election timeouts: its first eighth.
+constexpr int first_candidate_parts = 8;
+
 bool is_among(const std::vector<node_id>& votes, node_id voter) {
   return std::find(votes.begin(), votes.end(), voter) != votes.end();
 }
@@ -87,6 +90,18 @@ duration raft_core::draw_timeout() {
 duration raft_core::follower_timeout() {
   auto timeout = draw_timeout();
   return group().is_only_voter(options_.self) ? duration{0} : timeout;
+}
+
+/// One follower campaigns early, so a failover takes little more than the minimum timeout. The choice depends on the
+/// partition, which spreads the partitions of a lost leader. Other followers, and later campaigns, use the whole range.
+duration raft_core::timeout_of(const follower& self) const noexcept {
+  const auto& voters = group().voters;
+  auto led_by = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
+  auto extra = self.election_timeout - options_.election_timeout_min;
+  if (led_by == voters.size() || voters.size() < 2 || extra < duration{0})
+    return self.election_timeout;
+  auto first = (led_by + 1 + options_.partition.value() % (voters.size() - 1)) % voters.size();
+  return options_.election_timeout_min + (voters[first] == options_.self ? extra / first_candidate_parts : extra);
 }
 
 void raft_core::become_follower(raft_term term, node_id leader_of_term) {
@@ -246,9 +261,12 @@ void raft_core::ask_for_vote(node_id voter) {
     send(voter, state_.current_term + 1, vote_request{true, false, log_.last_position()});
 }
 
+/// Other followers may have heard one more heartbeat of the lost leader, and then ignore the request. So the first
+/// repetition comes early.
 void raft_core::start_pre_vote() {
+  auto has_lost_leader = static_cast<bool>(leader_id());
   become_follower(state_.current_term, node_id{});
-  role_ = pre_candidate{{{options_.self}, {}, now_, draw_timeout()}};
+  role_ = pre_candidate{{{options_.self}, {}, now_, has_lost_leader ? options_.heartbeat_interval : draw_timeout()}};
   for (auto voter : group().members())
     ask_for_vote(voter);
   count_votes();
@@ -389,7 +407,7 @@ time_point raft_core::role_deadline() const noexcept {
   if (const auto* self = std::get_if<follower>(&role_)) {
     if (!may_campaign() && !seeks_leader())
       return last_resort();
-    auto next = self->last_contact + self->election_timeout;
+    auto next = self->last_contact + timeout_of(*self);
     auto patience = patience_timeouts * options_.election_timeout_max;
     return avoids_leadership() ? std::max(next, disk_.leader_heard + patience) : next;
   }

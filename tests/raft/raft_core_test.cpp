@@ -66,6 +66,43 @@ CAF_TEST(election timeouts are drawn from the whole range and differ between see
   CAF_CHECK(*seen.rbegin() > time_point{milliseconds{1800}});
 }
 
+CAF_TEST(one follower of each partition campaigns early and the partitions of a leader take turns) {
+  auto latest_campaign = [](std::uint64_t partition, std::uint64_t self) {
+    auto options = options_for({1, 2, 3, 4, 5});
+    options.partition = partition_id{partition};
+    options.self = node_id{self};
+    time_point latest{};
+    for (std::uint64_t seed = 1; seed <= 30; ++seed) {
+      owner x{options, after_a_term(), seed};
+      x.core.step(raft_message{options.partition, node_id{3}, options.self, raft_term{9}, heartbeat{}});
+      CAF_CHECK(x.core.next_deadline() >= time_point{options.election_timeout_min});
+      latest = std::max(latest, x.core.next_deadline());
+    }
+    return latest;
+  };
+  std::vector<std::uint64_t> early;
+  for (std::uint64_t partition = 0; partition < 4; ++partition)
+    for (std::uint64_t self : {1, 2, 4, 5})
+      if (auto latest = latest_campaign(partition, self); latest <= time_point{milliseconds{1125}})
+        early.push_back(self);
+      else
+        CAF_CHECK(latest > time_point{milliseconds{1800}});
+  CAF_CHECK_EQUAL(early, (std::vector<std::uint64_t>{4, 5, 1, 2}));
+}
+
+CAF_TEST(a follower that has lost its leader repeats its first pre vote after one heartbeat interval) {
+  auto options = options_for({1, 2, 3});
+  options.pre_vote = true;
+  owner x{options, after_a_term(), 1};
+  x.core.step(raft_message{options.partition, node_id{3}, options.self, raft_term{9}, heartbeat{}});
+  auto first = x.core.next_deadline();
+  x.core.tick(time_point{options.election_timeout_min}); // a longer step would count as a pause
+  x.core.tick(first);
+  CAF_REQUIRE(x.core.next_deadline() == first + options.heartbeat_interval);
+  x.core.tick(x.core.next_deadline());
+  CAF_CHECK(x.core.next_deadline() > first + options.election_timeout_min);
+}
+
 CAF_TEST(every campaign draws a new timeout) {
   owner x{options_for({1, 2, 3})};
   std::set<duration> spans;

@@ -17,6 +17,13 @@ constexpr std::size_t inbox_max = 4096;
 /// Thrown where a node dies during its turn.
 struct node_crash {};
 
+/// True if a follower has not acted in the tick at `now`. A quiescent leader would never notice that follower.
+bool ignores_timeout(const raft_core& core, time_point now) {
+  const auto* self = std::get_if<follower>(&core.role());
+  return self != nullptr && core.options().quiescence && !core.is_quarantined()
+         && now > self->last_contact + self->election_timeout && now > core.next_deadline();
+}
+
 } // namespace
 
 sim_node::sim_node(node_context context, node_id id)
@@ -339,6 +346,8 @@ void sim_node::tell_time(replica& x, std::uint64_t tick) {
   auto now = clock_.now();
   if (!x.core->is_quiesced() || context_.settings.ticks_asleep)
     x.core->tick(now);
+  if (ignores_timeout(*x.core, now))
+    throw violation{"node " + to_string(id_) + ": a follower does nothing at the end of its election timeout"};
   watch_disk(x);
   if (context_.settings.stall_after != 0 && x.watch.ask_for_probe())
     x.core->step(disk_probe_input{});

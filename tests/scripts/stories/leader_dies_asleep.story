@@ -18,16 +18,20 @@
   3->1 heartbeat_reply term=1 round=0
 > quietly run 3s
   2 is pre_candidate term=1 vote=1
+  3 is pre_candidate term=1 vote=1
     2 is candidate term=2 vote=2
-    3 is follower term=2 vote=2
-    2 is leader term=2 vote=2
-    3 is follower term=2 vote=2 leader=2
-    2 commits 2
-    2 applies [2/2 noop]
-    2 is leader term=2 vote=2 ready
+    3 is candidate term=2 vote=3
+  3 is pre_candidate term=2 vote=3
+    3 is candidate term=3 vote=3
+    2 is follower term=3 vote=3
+    3 is leader term=3 vote=3
+    2 is follower term=3 vote=3 leader=3
     3 commits 2
-    3 applies [2/2 noop]
+    3 applies [2/3 noop]
+    3 is leader term=3 vote=3 ready
+    2 commits 2
+    2 applies [2/3 noop]
 > state all
   1 is down
-  2 is leader term=2 vote=2 ready last=2/2 durable=2 commit=2 applied=2
-  3 is follower term=2 vote=2 leader=2 last=2/2 durable=2 commit=2 applied=2
+  2 is follower term=3 vote=3 leader=3 last=2/3 durable=2 commit=2 applied=2
+  3 is leader term=3 vote=3 ready last=2/3 durable=2 commit=2 applied=2

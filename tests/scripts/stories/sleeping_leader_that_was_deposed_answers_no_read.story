@@ -11,15 +11,15 @@
 > silently propose 2 x
 > silently propose 3 x
 > quietly run 500
-    2 commits 3
-    2 applies [3/2 x]
-    2 answers p1: success index=3
     3 commits 3
-    3 applies [3/2 x]
+    3 applies [3/3 x]
+    3 answers p2: success index=3
+    2 commits 3
+    2 applies [3/3 x]
 > state all
   1 is leader term=1 vote=1 ready quiesced last=1/1 durable=1 commit=1 applied=1
-  2 is leader term=2 vote=2 ready last=3/2 durable=3 commit=3 applied=3
-  3 is follower term=2 vote=2 leader=2 last=3/2 durable=3 commit=3 applied=3
+  2 is follower term=3 vote=3 leader=3 last=3/3 durable=3 commit=3 applied=3
+  3 is leader term=3 vote=3 ready last=3/3 durable=3 commit=3 applied=3
 > quietly ask 1
   1 is leader term=1 vote=1 ready
 > quietly run 3s
