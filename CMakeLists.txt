@@ -48,7 +48,7 @@ endif()
 # overlaps in the standard library's own strings that are not there, hence some warnings less. Files that are compiled together
 # may use types of their anonymous namespaces as members.
 add_library(kommander_flags INTERFACE)
-target_compile_options(kommander_flags INTERFACE -fPIC -fno-semantic-interposition $<$<CONFIG:Release>:-O2>
+target_compile_options(kommander_flags INTERFACE -fPIC -fno-semantic-interposition -ffunction-sections $<$<CONFIG:Release>:-O2>
                        -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor -Werror)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(kommander_flags INTERFACE -Wno-restrict -Wno-stringop-overflow -Wno-array-bounds

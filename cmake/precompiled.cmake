@@ -1,17 +1,15 @@
 # Precompiled headers and levels of optimization. Both decide most of the time that a build takes.
 #
-# kommander_compile_as(<target> <kind> [COLD])
+# kommander_compile_as(<target> <kind>)
 #   core        optimized, without CAF
 #   actor       optimized, with CAF
+#   cold        optimized for size, with CAF: code that is not on the way of an entry
 #   core_test   not optimized, with what caf-test needs
 #   actor_test  not optimized, with CAF and the public headers
-# COLD is for code that is not on the way of an entry. It gets only the optimizations that are quick to compile.
+# Each kind has its own precompiled header, because GCC takes the level of optimization from there.
 function(kommander_compile_as target kind)
   target_link_libraries(${target} PRIVATE kommander_as_${kind})
   target_precompile_headers(${target} REUSE_FROM kommander_precompiled_${kind})
-  if("COLD" IN_LIST ARGN)
-    target_link_libraries(${target} PRIVATE kommander_cold)
-  endif()
 endfunction()
 
 # A precompiled header of Clang contains the path of its checkout, so ccache could share no file that uses it.
@@ -19,25 +17,14 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)
 endif()
 
-add_library(kommander_cold INTERFACE)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(kommander_cold INTERFACE $<$<CONFIG:Release,RelWithDebInfo>:-Og>)
-  # From GCC 13 on, -O2 implies these options on x86, and a precompiled header is only valid with the same options.
-  include(CheckCXXCompilerFlag)
-  check_cxx_compiler_flag(-munroll-only-small-loops kommander_has_small_loops)
-  if(kommander_has_small_loops)
-    target_compile_options(kommander_cold INTERFACE
-                           "$<$<CONFIG:Release,RelWithDebInfo>:-munroll-only-small-loops;-mvzeroupper>")
-  endif()
-endif()
-
 # Headers stand in angle brackets: otherwise they bring an absolute path in, and ccache finds nothing in another checkout.
 set(headers_core <algorithm> <chrono> <deque> <filesystem> <functional> <map> <memory> <mutex> <optional> <set> <span>
     <sstream> <string> <unordered_map> <variant> <vector>)
 set(headers_actor ${headers_core} <fstream> <future> <random> <caf/all.hpp> <caf/io/all.hpp>)
+set(headers_cold ${headers_actor})
 set(headers_core_test ${headers_core} <fstream> <iostream> <random> <caf/deep_to_string.hpp> <caf/logger.hpp>)
 set(headers_actor_test ${headers_actor} <kommander/kommander.hpp> <kommander/testing/cluster.hpp>)
-foreach(kind core actor core_test actor_test)
+foreach(kind core actor cold core_test actor_test)
   add_library(kommander_as_${kind} INTERFACE)
   target_link_libraries(kommander_as_${kind} INTERFACE kommander_flags)
   add_library(kommander_precompiled_${kind} OBJECT EXCLUDE_FROM_ALL cmake/precompiled.cpp)
@@ -53,6 +40,9 @@ foreach(kind core actor core_test actor_test)
   set_property(TARGET kommander_precompiled_${kind} PROPERTY CXX_COMPILER_LAUNCHER
                sh "${PROJECT_SOURCE_DIR}/cmake/compile_with_checksum.sh" ${CMAKE_CXX_COMPILER_LAUNCHER})
 endforeach()
+add_library(kommander_small INTERFACE)
+target_compile_options(kommander_small INTERFACE $<$<CONFIG:Release>:-Os>)
+target_link_libraries(kommander_as_cold INTERFACE kommander_small)
 add_library(kommander_unoptimized INTERFACE)
 target_compile_options(kommander_unoptimized INTERFACE -O0)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU") # no function for each use of std::move and std::forward

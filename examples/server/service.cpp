@@ -1,22 +1,40 @@
 #include "service.hpp"
 
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <cstdlib>
-
-#if KOMMANDER_SYSTEMD
-#  include <systemd/sd-daemon.h>
-#endif
+#include <iostream>
 
 namespace server {
 
 using namespace kommander;
 
-#if KOMMANDER_SYSTEMD
-
 namespace {
 
 /// Time between two looks at the node until it is ready.
 constexpr std::chrono::milliseconds look_interval{200};
+
+using notify_function = int (*)(int unsets_environment, const char* state);
+
+/// Returns `sd_notify`, or null. Only a service loads libsystemd, because it takes memory with the libraries that it needs.
+notify_function load_notify() {
+  if (std::getenv("NOTIFY_SOCKET") == nullptr)
+    return nullptr;
+  auto* library = dlopen("libsystemd.so.0", RTLD_LAZY);
+  auto* found = library != nullptr ? dlsym(library, "sd_notify") : nullptr;
+  if (found == nullptr)
+    std::cerr << "systemd cannot learn that this node is ready: " << dlerror() << "; install libsystemd0\n";
+  return reinterpret_cast<notify_function>(found);
+}
+
+/// Returns false if this process is no service.
+bool notify(const std::string& state) {
+  static const auto send = load_notify();
+  if (send != nullptr)
+    send(0, state.c_str());
+  return send != nullptr;
+}
 
 bool can_serve(const partition_status& partition) {
   return partition.failure.empty() && partition.leader.id && partition.restored;
@@ -27,11 +45,11 @@ status_listener::behavior_type await_readiness(status_listener::pointer self) {
     const auto& all = now.status.partitions;
     auto serving = std::ranges::count_if(all, can_serve);
     if (!all.empty() && serving == std::ssize(all)) {
-      sd_notify(0, "READY=1\nSTATUS=All partitions on this node have a leader");
+      notify("READY=1\nSTATUS=All partitions on this node have a leader");
       self->quit();
     } else {
-      sd_notifyf(0, "STATUS=%td of %td partitions on this node can serve; the log names the reason", serving,
-                 std::ssize(all));
+      notify("STATUS=" + std::to_string(serving) + " of " + std::to_string(all.size())
+             + " partitions on this node can serve; the log names the reason");
     }
     return status_seen{};
   }};
@@ -40,20 +58,12 @@ status_listener::behavior_type await_readiness(status_listener::pointer self) {
 } // namespace
 
 void report_readiness(caf::actor_system& system, const raft_actor& node) {
-  if (std::getenv("NOTIFY_SOCKET") != nullptr)
+  if (notify("STATUS=The node starts"))
     caf::anon_send(node, subscribe_status{system.spawn(await_readiness), look_interval});
 }
 
 void report_stop() {
-  sd_notify(0, "STOPPING=1\nSTATUS=The node hands over its leaderships");
+  notify("STOPPING=1\nSTATUS=The node hands over its leaderships");
 }
-
-#else
-
-void report_readiness(caf::actor_system&, const raft_actor&) {}
-
-void report_stop() {}
-
-#endif
 
 } // namespace server

@@ -25,7 +25,7 @@ add_executable(kommander-server-next ${copies} $<TARGET_OBJECTS:kommander-server
 target_include_directories(kommander-server-next PRIVATE "${PROJECT_SOURCE_DIR}")
 get_target_property(libraries kommander-server LINK_LIBRARIES)
 target_link_libraries(kommander-server-next PRIVATE ${libraries})
-kommander_compile_as(kommander-server-next core COLD)
+kommander_compile_as(kommander-server-next core)
 target_link_options(kommander-server-next PRIVATE -Wl,--allow-multiple-definition)
 
 kommander_tests(upgrade SOURCES upgrade_test.cpp LINK process_harness kommander READS_CHECKOUT)
