@@ -188,7 +188,7 @@ result<log_tail*> disk_log::tail_in(tail_map& tails, partition_id partition) {
     auto tail = tail_of(partition);
     if (!tail)
       return tail.error();
-    known = tails.emplace(partition, *tail).first;
+    known = tails.try_emplace(partition, *tail).first;
   }
   return &known->second;
 }
@@ -204,7 +204,7 @@ result<log_tail> disk_log::tail_of(partition_id partition) {
   if (!tail)
     return tail;
   std::lock_guard guard{mutex_};
-  return tails_.emplace(partition, *tail).first->second; // keeps a newer tail of a concurrent write
+  return tails_.try_emplace(partition, *tail).first->second; // keeps a newer tail of a concurrent write
 }
 
 void disk_log::remember(partition_id partition, log_tail tail) {

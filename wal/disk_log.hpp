@@ -9,10 +9,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "actors/common/sorted_map.hpp"
 #include "kommander/wal.hpp"
 #include "wal/format/keys.hpp"
 #include "wal/format/log_tail.hpp"
@@ -55,7 +55,7 @@ public:
   }
 
 protected:
-  using tail_map = std::unordered_map<partition_id, log_tail>;
+  using tail_map = sorted_map<partition_id, log_tail>;
 
   struct record_access {
     record_map* records;
@@ -72,7 +72,7 @@ protected:
   /// Stores `boundary` and removes the entries up to it. If no entry remains, the commit hint is removed as well.
   virtual result<done> store_boundary(partition_id partition, log_position boundary, bool is_last) = 0;
 
-  /// Returns the tail of `partition` in `tails`, and adds it if necessary.
+  /// Returns the tail of `partition` in `tails`, and adds it if necessary. It is valid until the next call.
   result<log_tail*> tail_in(tail_map& tails, partition_id partition);
   result<log_tail> tail_of(partition_id partition);
   void remember(partition_id partition, log_tail tail);

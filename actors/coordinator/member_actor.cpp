@@ -352,7 +352,7 @@ private:
   /// Returns another node each time. 0: this node, which may lead partition 0 while no other node answers.
   node_id next_contact() {
     auto links = parts_.links->get();
-    auto next = links->upper_bound(last_contact_);
+    auto next = std::ranges::find_if(*links, [this](const auto& link) { return link.first > last_contact_; });
     auto is_own_turn = next == links->end() && last_contact_ && core_.known().version;
     if (links->empty() || is_own_turn)
       return last_contact_ = node_id{};

@@ -9,6 +9,7 @@
 #include <caf/telemetry/metric_registry.hpp>
 
 #include "actors/messages/caf_generation.hpp"
+#include "kommander/detail/busy_actor.hpp"
 
 namespace kommander::cafx {
 
@@ -67,6 +68,10 @@ bool add_local_type(caf::type_id_t id, caf::detail::meta_object type) {
   prepare_type_table();
   caf::detail::set_global_meta_objects(id, caf::make_span(&type, 1));
   return true;
+}
+
+std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor&, execution_context*, std::size_t) {
+  return std::nullopt;
 }
 
 void refuse_unexpected_messages(caf::scheduled_actor& self) {

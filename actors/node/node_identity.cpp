@@ -108,8 +108,8 @@ void node_identity::on_recorded(bool is_durable) {
 
 bool node_identity::may_take_from(node_id peer) {
   std::lock_guard guard{mutex_};
-  if (is_replaced_)
-    return false;
+  if (is_replaced_ || is_recorded_)
+    return !is_replaced_;
   auto known = starts_.find(peer);
   auto on_disk = recorded_.find(peer);
   // A renewal may still be on its way to the disk, but not two.
@@ -121,9 +121,10 @@ bool node_identity::may_take_from(node_id peer) {
   return false;
 }
 
-/// One write is open at a time. The next one has all changes in between.
+/// Follows each change of the starts or of their record. One write is open at a time. The next one has all changes in between.
 void node_identity::record() {
-  if (!store_ || is_writing_ || starts_ == recorded_)
+  is_recorded_ = starts_ == recorded_;
+  if (!store_ || is_writing_ || is_recorded_)
     return;
   is_writing_ = true;
   writing_ = starts_;

@@ -124,6 +124,7 @@ private:
   group_configuration stored_members_;
   known_starts starts_;
   known_starts recorded_;    ///< Content of the disk.
+  bool is_recorded_ = false; ///< True if both are equal. A frame then needs no look-up.
   known_starts writing_;     ///< Content of the open write.
   bool is_writing_ = false;  ///< True while a write is open.
   bool is_replaced_ = false; ///< True if a later start or the original of this disk is known.

@@ -32,7 +32,7 @@ constexpr std::chrono::milliseconds call_slack{1000};
 } // namespace
 
 node_impl::node_impl(caf::actor_config& cfg, node_parts parts)
-  : node_actor::base(cfg),
+  : busy_actor{cfg},
     parts_{std::move(parts)},
     log_{component_logger("raft")},
     leadership_{parts_.self.id},
@@ -57,10 +57,8 @@ node_impl::behavior_type node_impl::make_behavior() {
     [this](const checkpoint& x) { return propose_small(x); },
     [this](query& x) { return on_query(x); },
     [this](const get_pending_tickets& x) { return on_get_pending_tickets(x); },
-    [this](const batch_tick& x) {
-      if (auto found = partitions_.find(x.partition); found != partitions_.end())
-        send(found->second.actor, x);
-    },
+    [this](const batch_tick& x) { on_batch_tick(x); },
+    [this](const delivery_tick&) { on_delivery_tick(); },
     [this](const wait_for_leader& x) { return on_wait_for_leader(x); },
     [this](const get_leader& x) { return on_get_leader(x); },
     [this](const is_leader& x) { return on_is_leader(x); },

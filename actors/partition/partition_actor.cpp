@@ -47,6 +47,7 @@ partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
     compaction_{parts_.compaction,
                 {parts_.recovered.boundary.index, kept_index(parts_.recovered), delivery_.state().checkpoint(), {}}},
     batcher_{parts_.options.append_bytes_max},
+    deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max},
     disk_{parts_.disk_stall_timeout},
     machine_{parts_.machine_stall_timeout, now()},
     commit_hint_{parts_.recovered.commit} {
@@ -79,11 +80,7 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](propose& x) { return leads_or_forwards(x, cost_of(x), [&] { return on_propose(x); }); },
     [this](const peer_messages& x) { on_messages(x); },
     [this](const wal_written& x) { on_written(x); },
-    [this](const batch_tick&) {
-      batcher_.turn_came();
-      deliveries_.timer_came();
-      stepped(0);
-    },
+    [this](const batch_tick&) { on_batch_tick(); },
     [this](const partition_tick&) { on_tick(); },
     [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
     [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
@@ -121,6 +118,29 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](const end_copy& x) { on_end_copy(x); },
     [this](const copy_log& x) { return on_copy_log(x); },
   };
+}
+
+/// The other partitions have pushed this one out of the processor's cache. Loading its lines together is faster than one
+/// miss after the other.
+caf::resumable::resume_result partition_impl::resume(cafx::execution_context* context, std::size_t messages_max) {
+  constexpr std::size_t cache_line_bytes = 64;
+  for (std::size_t offset = 0; offset < sizeof *this; offset += cache_line_bytes)
+    __builtin_prefetch(reinterpret_cast<const char*>(this) + offset, 0, 2);
+  return prompt_actor::resume(context, messages_max);
+}
+
+bool partition_impl::take_frequent(cafx::next_message& next) {
+  if (auto* proposal = next.request<propose>(); proposal != nullptr && !must_forward(*proposal))
+    on_propose(*proposal);
+  else if (const auto* received = next.notice<peer_messages>())
+    on_messages(*received);
+  else if (const auto* written = next.notice<wal_written>())
+    on_written(*written);
+  else if (next.notice<batch_tick>())
+    on_batch_tick();
+  else
+    return false;
+  return true;
 }
 
 void partition_impl::on_exit() {
@@ -197,6 +217,12 @@ void partition_impl::on_tick() {
   if (core_.has_output() || core_.is_quiesced() || may_push())
     flush(false); // entries wait at most one tick, even if the disk stalls or the mailbox is never empty
   try_quiesce();
+}
+
+void partition_impl::on_batch_tick() {
+  batcher_.turn_came();
+  deliveries_.timer_came(core_.commit_index());
+  stepped(0);
 }
 
 void partition_impl::on_written(const wal_written& written) {
@@ -374,7 +400,7 @@ void partition_impl::answer_all(status code, const std::string& reason) {
   for (auto& late : std::exchange(late_, {}))
     all.push_back(std::move(late.to));
   for (auto& to : all) {
-    deliver_to(to, lost);
+    deliver_to(*this, to, lost);
     if (auto* operation = std::get_if<operator_promise>(&to))
       operation->deliver(operation_result{code, reason});
     else if (auto* read = std::get_if<read_promise>(&to))

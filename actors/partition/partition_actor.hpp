@@ -35,10 +35,13 @@ struct leader_update {
 };
 
 /// The node returns this message. It then arrives behind the proposals that are already on their way to the partition.
-/// A follower sends it to itself as the timer of its `delivery_batcher`.
+/// A follower gets it after a `delivery_tick`.
 struct batch_tick {
   partition_id partition;
 };
+
+/// The timer for the `delivery_batcher`s of all partitions.
+struct delivery_tick {};
 
 /// Partition 0 has applied a new version of the map on this node.
 struct map_update {
@@ -48,7 +51,7 @@ struct map_update {
 /// Receives the reports of partitions. All have high priority, so those of one partition keep their order.
 using node_observer =
   cafx::typed<void(leader_update), void(restore_started), void(restore_finished), void(replication_error),
-              void(partition_failed), void(disk_stalled), void(map_update), void(batch_tick)>;
+              void(partition_failed), void(disk_stalled), void(map_update), void(batch_tick), void(delivery_tick)>;
 
 // -- to the partition ---------------------------------------------------------------------------------------------
 
@@ -160,3 +163,4 @@ KOMMANDER_LOCAL_MESSAGE(20'381, kommander::peer_suspected)
 KOMMANDER_LOCAL_MESSAGE(20'382, kommander::maintenance_changed)
 KOMMANDER_LOCAL_MESSAGE(20'383, kommander::ticket_alarm)
 KOMMANDER_LOCAL_MESSAGE(20'384, kommander::partition_stop)
+KOMMANDER_LOCAL_MESSAGE(20'385, kommander::delivery_tick)

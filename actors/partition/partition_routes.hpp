@@ -3,17 +3,17 @@
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <vector>
 
+#include "actors/common/sorted_map.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_calls.hpp"
 #include "actors/swim/heard_gossip.hpp"
 
 namespace kommander {
 
-using partition_table = std::map<partition_id, partition_actor>;
+using partition_table = sorted_map<partition_id, partition_actor>;
 
 /// Thread-safe. A table never changes; the node replaces it as a whole.
 class partition_routes {

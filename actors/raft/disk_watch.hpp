@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "actors/raft/ring_queue.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {

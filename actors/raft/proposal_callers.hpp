@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "actors/raft/ring_queue.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/types.hpp"
 

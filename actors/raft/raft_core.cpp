@@ -89,6 +89,7 @@ void raft_core::step(propose_input input) {
     answer(input.id, status::proposal_queue_full);
     return;
   }
+  out_.append.reserve(4); // more proposals often follow before the write
   auto ticket = input.entries.front().time;
   for (auto& proposed : input.entries)
     append_entry({log_.last() + 1, state_.current_term, proposed.time, proposed.kind, std::move(proposed.type),
@@ -226,7 +227,7 @@ void raft_core::step(const step_down_input& input) {
 
 // -- output -------------------------------------------------------------------------------------------------------
 
-raft_output raft_core::take_output(bool hold_entries) {
+raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
   if (wants_proof())
     is_leader() ? send_heartbeats(std::get<leader>(role_)) : ask_leader();
   std::vector<entry> held_entries;
@@ -235,12 +236,15 @@ raft_output raft_core::take_output(bool hold_entries) {
   if (hold_entries && !is_urgent && !out_.append.empty()) {
     held_entries.swap(out_.append);
   } else {
-    if (auto* self = std::get_if<leader>(&role_); self != nullptr && replicate_pending_)
+    if (auto* self = std::get_if<leader>(&role_); self != nullptr && replicate_pending_) {
+      out_.messages.reserve(self->peers.size());
       for (auto& [id, peer] : self->peers)
         replicate(id, peer);
+    }
     replicate_pending_ = false;
   }
-  collect_apply();
+  if (!hold_apply)
+    collect_apply();
   evict_entries();
   out_.commit = commit_;
   if (out_.state || out_.install || out_.truncate_from || !out_.append.empty()) {
@@ -277,6 +281,10 @@ void raft_core::shrink() {
   if (auto* self = std::get_if<leader>(&role_))
     for (auto& [id, peer] : self->peers)
       peer.shrink();
+}
+
+bool raft_core::has_new_entries() const noexcept {
+  return !out_.append.empty();
 }
 
 bool raft_core::has_output() const noexcept {

@@ -284,8 +284,11 @@ public:
   ///
   /// With `hold_entries`, new entries stay in the core until a call without it, unless urgent work depends on them. An
   /// owner that holds them during its current write combines many small writes and messages into few large ones. Terms,
-  /// votes, heartbeats, commits and answers are never held.
-  raft_output take_output(bool hold_entries = false);
+  /// votes, heartbeats, commits and answers are never held. With `hold_apply`, committed entries wait in the same way.
+  raft_output take_output(bool hold_entries = false, bool hold_apply = false);
+
+  /// True if `hold_entries` would have an effect.
+  [[nodiscard]] bool has_new_entries() const noexcept;
 
   /// Releases the unused memory of the queues. The owner calls it when the group is idle.
   void shrink();

@@ -186,7 +186,7 @@ void raft_core::follow_configuration(leader& self, log_index next) {
   for (auto& [id, peer] : self.peers)
     if (is_removed(id))
       send_heartbeat(self, id, peer); // tells the removed peer that its removal is committed
-  std::erase_if(self.peers, [&](const auto& peer) { return is_removed(peer.first); });
+  self.peers.erase_if([&](const auto& peer) { return is_removed(peer.first); });
   for (auto id : wanted) {
     if (id != options_.self)
       self.peers.try_emplace(id, next, options_.inflight_messages_max, options_.inflight_bytes_max);

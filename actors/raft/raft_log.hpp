@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "actors/raft/ring_queue.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/wal.hpp"
 
@@ -16,7 +16,7 @@ namespace kommander {
 class raft_log {
 public:
   /// Maximum weight in memory of entries that no replica is known to need. A new leader may send them without a read.
-  static constexpr std::size_t spare_bytes_max = std::size_t{8} << 10;
+  static constexpr std::size_t spare_bytes_max = std::size_t{2} << 10;
 
   /// Starts with the recovered log, without entries in memory.
   raft_log(const recovered_partition& recovered, std::size_t cache_bytes_max);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace kommander {
 
@@ -41,6 +42,11 @@ session_table::answer session_table::commit(const entry& x, std::uint64_t millis
     drop_expired(milliseconds);
   auto& mine = sessions_[x.origin.client];
   mine.seen = milliseconds;
+  if (mine.results.size() == results_max && x.origin.sequence > mine.results.begin()->first && !goes_on) {
+    auto oldest = mine.results.extract(mine.results.begin()); // its memory takes the new result
+    mine.forgotten = std::max(mine.forgotten, std::exchange(oldest.key(), x.origin.sequence));
+    mine.results.insert(mine.results.end(), std::move(oldest));
+  }
   mine.results[x.origin.sequence] = {x.time, x.index};
   if (mine.results.size() > results_max) {
     mine.forgotten = std::max(mine.forgotten, mine.results.begin()->first);

@@ -1,12 +1,12 @@
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <thread>
 #include <vector>
 
 #include "actors/common/log.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "actors/common/times.hpp"
 #include "actors/wal_scheduler/group_gatherer.hpp"
 #include "actors/wal_scheduler/poll_budget.hpp"
@@ -29,10 +29,10 @@ time_point steady_now() {
   return local_time(std::chrono::steady_clock::now());
 }
 
-class wal_writer_impl final : public wal_writer::base {
+class wal_writer_impl final : public cafx::busy_actor<wal_writer::base> {
 public:
   wal_writer_impl(caf::actor_config& config, std::shared_ptr<wal> log, wal_writer_options options)
-    : wal_writer::base{config},
+    : busy_actor{config},
       log_{std::move(log)},
       options_{std::move(options)},
       slow_{"wal", "a write to the log", options_.slow_write_log} {}
@@ -59,6 +59,13 @@ public:
   }
 
 private:
+  bool take_frequent(cafx::next_message& next) override {
+    auto* request = next.notice<wal_write>();
+    if (request != nullptr)
+      gather(std::move(*request));
+    return request != nullptr;
+  }
+
   /// Writes that arrive during a group write wait in the mailbox. All of them go into the next group. The mailbox does
   /// become empty, because each partition limits its unanswered writes.
   void gather(wal_write&& request) {
@@ -170,7 +177,7 @@ private:
   void take_group(std::vector<partition_write>& group, std::vector<group_answer>& answers) {
     std::size_t sum = 0;
     while (!waiting_.empty()) {
-      auto& next = waiting_.front();
+      auto& next = waiting_[0];
       auto partition = next.work.partition;
       auto answer = std::ranges::lower_bound(answers, partition, {}, &group_answer::partition);
       auto is_new = answer == answers.end() || answer->partition != partition;
@@ -221,7 +228,9 @@ private:
     failures_.emplace(partition, why);
     component_logger("wal")->error("partition {}: {}", partition.value(), why);
     send(to.client, wal_written{partition, to.first, why});
-    std::erase_if(waiting_, [partition](const wal_write& x) { return x.work.partition == partition; });
+    for (auto all = std::exchange(waiting_, {}); !all.empty(); all.pop_front())
+      if (all.front().work.partition != partition)
+        waiting_.push_back(std::move(all[0]));
   }
 
   kommander::result<kommander::done> try_write(const std::vector<partition_write>& group) {
@@ -245,7 +254,7 @@ private:
   slow_operation_log slow_;
   poll_budget polls_{options_.poll_time};
   group_gatherer gatherer_{options_.group_partitions_max};
-  std::deque<wal_write> waiting_;
+  ring_queue<wal_write> waiting_;
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
   bool flush_sent_ = false;
   bool lingers_ = false; ///< True while a delayed `wal_flush` is on its way.

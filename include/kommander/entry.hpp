@@ -40,7 +40,9 @@ struct entry {
   raft_term term;
   hlc_timestamp time; ///< Time of the proposal, which is also its ticket.
   entry_kind kind = entry_kind::command;
-  std::string type; ///< Name that the application gives to this kind of entry, e.g. "OrderCreated"; up to 255 bytes.
+  /// Name that the application gives to this kind of entry, e.g. "OrderCreated"; up to 255 bytes. Above 15 bytes, each
+  /// copy of the entry allocates memory.
+  std::string type;
   /// May share its memory with neighbouring entries. To keep it for long, keep `payload.compacted()`.
   bytes payload;
   entry_origin origin = {};

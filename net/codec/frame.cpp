@@ -1,5 +1,7 @@
 #include "net/codec/frame.hpp"
 
+#include <byteswap.h>
+
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander::net {
@@ -74,6 +76,47 @@ caf::error check_frame(const frame& content) {
       || content.fragment_offset > content.fragment_total - content.body.size())
     return bad("frame: a fragment exceeds its message");
   return caf::none;
+}
+
+// CAF's numbers are big-endian, and those of `byte_writer` are little-endian. Their texts have the same format.
+
+void append_frame(cafx::byte_buffer& to, const frame& content) {
+  std::string text;
+  text.reserve(sizeof content);
+  byte_writer out{text};
+  out.put_byte(static_cast<std::uint8_t>(content.version >> 8));
+  out.put_byte(static_cast<std::uint8_t>(content.version));
+  out.put_bytes(content.cluster);
+  for (auto number : {content.sender.value(), content.receiver.value(), content.epoch, content.sequence})
+    out.put_fixed64(bswap_64(number));
+  out.put_byte(static_cast<std::uint8_t>(content.kind));
+  for (auto number : {content.acked, content.fragment_offset, content.fragment_total})
+    out.put_fixed64(bswap_64(number));
+  out.put_varint(content.body.size());
+  cafx::append(to, text);
+  cafx::append(to, content.body.view());
+  text.clear();
+  out.put_bytes(content.tag);
+  cafx::append(to, text);
+}
+
+std::optional<frame> read_frame(std::string_view from) {
+  byte_reader in{bytes::copy(from)};
+  if (in.get_byte() != protocol_version >> 8 || in.get_byte() != (protocol_version & 0xff))
+    return std::nullopt;
+  auto number = [&in] { return bswap_64(in.get_fixed64()); };
+  frame content{.cluster = std::string{in.get_view()},
+                .sender = node_id{number()},
+                .receiver = node_id{number()},
+                .epoch = number(),
+                .sequence = number(),
+                .kind = static_cast<frame_kind>(in.get_byte()),
+                .acked = number(),
+                .fragment_offset = number(),
+                .fragment_total = number(),
+                .body = in.get_bytes(),
+                .tag = std::string{in.get_view()}};
+  return in.complete() && !check_frame(content) ? std::optional{std::move(content)} : std::nullopt;
 }
 
 template <class Inspector>

@@ -67,6 +67,12 @@ caf::error check_frame(const frame& content);
 
 KOMMANDER_INSPECTED(frame)
 
+/// Appends the same bytes as CAF's serializer, which makes several virtual calls for each field.
+void append_frame(cafx::byte_buffer& to, const frame& content);
+
+/// Reverses `append_frame`. Unset: the frame is invalid, or has another version.
+std::optional<frame> read_frame(std::string_view from);
+
 std::string_view to_string(frame_kind kind) noexcept;
 
 /// Type of a frame in CAF's wire format.

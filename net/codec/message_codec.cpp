@@ -121,6 +121,9 @@ namespace {
 /// Bodies up to this size are never worth a copy.
 constexpr std::size_t small_body_bytes = 1024;
 
+/// Maximum number of messages that get their memory before they are decoded.
+constexpr std::size_t reserved_messages_max = 128;
+
 /// Moves the payloads of `x` into a block of their own if they are a small part of the body they point into.
 void release_body(append_request& x, std::size_t body_bytes) {
   std::size_t sum = 0;
@@ -178,6 +181,8 @@ result<std::vector<raft_message>> decode_messages(const bytes& body, node_id fro
                                         + std::to_string(offset) + " of " + std::to_string(body.size())};
     if (auto* append = std::get_if<append_request>(&x.body))
       release_body(*append, body.size());
+    if (result.empty()) // the messages of one round have similar sizes
+      result.reserve(std::min(body.size() / (body.size() - in.remaining() - offset), reserved_messages_max));
     result.push_back(std::move(x));
   }
   return result;

@@ -43,7 +43,7 @@ void outbox::clear() {
 }
 
 /// Returns the queue of the older message, or the control queue if more messages wait than one body holds.
-std::deque<outbox::waiting>* outbox::pick(bool entries) {
+ring_queue<outbox::waiting>* outbox::pick(bool entries) {
   if (!entries || entries_.empty())
     return control_.empty() ? nullptr : &control_;
   if (control_.empty())

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "actors/common/ring_queue.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
 
@@ -69,13 +69,13 @@ private:
     raft_message message;
   };
 
-  std::deque<waiting>* pick(bool entries);
+  ring_queue<waiting>* pick(bool entries);
   std::string gather(bool entries);
   outgoing_body take_fragment();
 
   outbox_limits limits_;
-  std::deque<waiting> entries_;
-  std::deque<waiting> control_;
+  ring_queue<waiting> entries_;
+  ring_queue<waiting> control_;
   std::size_t entry_bytes_ = 0;
   std::size_t control_bytes_ = 0;
   std::uint64_t arrivals_ = 0;

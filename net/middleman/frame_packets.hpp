@@ -23,11 +23,11 @@ public:
   }
 
   /// Returns the packet that carries `content` to the actor `receiver`.
-  [[nodiscard]] cafx::byte_buffer pack(caf::actor_id receiver, frame& content) const {
+  [[nodiscard]] cafx::byte_buffer pack(caf::actor_id receiver, const frame& content) const {
     cafx::byte_buffer packet;
     packet.reserve(head_.size() + sizeof(frame) + cluster_id_bytes_max + content.body.size());
     cafx::append(packet, head_);
-    cafx::append_saved(packet, content);
+    append_frame(packet, content);
     put_number(cafx::chars(packet).subspan(size_at, 4), packet.size() - packet_header_bytes);
     put_number(cafx::chars(packet).subspan(receiver_at, 8), receiver);
     return packet;
@@ -41,11 +41,10 @@ public:
     put_number(std::span{expected}.subspan(size_at, 4), payload.size());
     put_number(std::span{expected}.subspan(receiver_at, 8), receiver);
     auto type = std::string_view{head_}.substr(packet_header_bytes);
-    std::optional<frame> content{std::in_place};
-    if (!std::ranges::equal(header, expected) || !std::string_view{payload.data(), payload.size()}.starts_with(type)
-        || !cafx::load(nullptr, payload.subspan(type.size()), *content))
-      content.reset();
-    return content;
+    std::string_view text{payload.data(), payload.size()};
+    if (!std::ranges::equal(header, expected) || !text.starts_with(type))
+      return std::nullopt;
+    return read_frame(text.substr(type.size()));
   }
 
 private:

@@ -163,10 +163,12 @@ void gateway::attach_link(node_id peer, caf::strong_actor_ptr link) {
 }
 
 void gateway::detach_link(node_id peer, const caf::strong_actor_ptr& link) {
-  decltype(links_)::node_type removed; // destroyed after the mutex is released
+  caf::strong_actor_ptr removed; // destroyed after the mutex is released
   std::lock_guard guard{mutex_};
-  if (auto i = links_.find(peer); i != links_.end() && i->second == link)
-    removed = links_.extract(i);
+  if (auto i = links_.find(peer); i != links_.end() && i->second == link) {
+    removed = std::move(i->second);
+    links_.erase(i);
+  }
 }
 
 void gateway::attach_question(std::uint64_t epoch, caf::strong_actor_ptr asker) {
@@ -181,11 +183,11 @@ void gateway::detach_question(std::uint64_t epoch) {
 }
 
 void gateway::close() {
-  std::map<node_id, caf::strong_actor_ptr> links;
+  decltype(links_) links;
   std::map<std::uint64_t, caf::strong_actor_ptr> questions;
   {
     std::lock_guard guard{mutex_};
-    links.swap(links_);
+    std::swap(links, links_);
     questions.swap(questions_);
   }
   cleanup(caf::exit_reason::user_shutdown, nullptr);

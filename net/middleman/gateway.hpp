@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/common/sorted_map.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/transport.hpp"
 #include "kommander/types.hpp"
@@ -92,7 +93,7 @@ private:
   naming name_of_;
   std::atomic<std::uint64_t> refused_{0};
   mutable std::mutex mutex_; ///< Protects the fields below.
-  std::map<node_id, caf::strong_actor_ptr> links_;
+  sorted_map<node_id, caf::strong_actor_ptr> links_;
   std::map<std::uint64_t, caf::strong_actor_ptr> questions_; ///< By epoch.
   log_limiter limiter_;
   std::chrono::steady_clock::time_point next_introduction_{};

@@ -1,112 +1,9 @@
 #include "net/middleman/peer_link_actor.hpp"
 
-#include <random>
-#include <set>
-
 #include "actors/common/times.hpp"
-#include "kommander/detail/turn.hpp"
-#include "net/link/connected_peer.hpp"
-#include "net/link/outbox.hpp"
-#include "net/link/session.hpp"
-#include "net/log.hpp"
-#include "net/middleman/system_module.hpp"
+#include "net/middleman/peer_link_impl.hpp"
 
 namespace kommander::net {
-
-namespace {
-
-using std::chrono::milliseconds;
-
-enum class phase : std::uint8_t {
-  down,      ///< The dialing side waits for its next attempt, the other side for a connection.
-  resolving, ///< The resolver looks up the peer's host name.
-  dialing,   ///< The broker connects.
-  greeting,  ///< The hello is sent, the welcome has not arrived.
-  up,
-};
-
-class peer_link_impl final : public detail::prompt_actor<peer_link_actor::base> {
-public:
-  peer_link_impl(caf::actor_config& config, link_settings settings);
-
-  const char* name() const override {
-    return "peer_link";
-  }
-
-  behavior_type make_behavior() override;
-  void on_exit() override;
-
-private:
-  using time_point = caf::actor_clock::time_point;
-
-  [[nodiscard]] time_point now() {
-    return clock().now();
-  }
-
-  [[nodiscard]] bool has_carrier() const {
-    return carrier_ && settings_.access.state->connections.find_node(remote_->node(), carrier_.get()) == carrier_;
-  }
-
-  void dial();
-  void connect_to(const resolution& peer);
-  void on_connected(const caf::strong_actor_ptr& remote, const std::set<std::string>& interface);
-  void come_up();
-  void go_down(const std::string& why, bool is_logged = false);
-  void report_refusal(const std::string& why);
-  void on_refusal(const std::string& why);
-  void schedule_redial();
-  void retarget(const link_retarget& change);
-  [[nodiscard]] node_card own_card() const;
-  bool is_accepted(const frame& received, std::string& why);
-  [[nodiscard]] std::string refusal_of(const frame& received, const std::string& why) const;
-  bool yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote);
-  void learn_address(const frame& received);
-  void hang_up();
-
-  void on_send(link_send& batch);
-  void flush_gathered();
-  void flush();
-  void greet(frame_kind kind);
-  void send_frame(frame_kind kind, outgoing_body content = {});
-  void send_hello();
-
-  void on_frame(const frame& received);
-  void on_new_card(const frame& received);
-  void on_hello(const frame& received);
-  void answer_refusal(const caf::strong_actor_ptr& to, std::uint64_t epoch, std::string why);
-  void take(const frame& received);
-
-  void on_tick();
-  void check_silence();
-  link_status status();
-
-  link_settings settings_;
-  gateway& gateway_;
-  std::shared_ptr<spdlog::logger> log_ = network_log();
-  outbox outbox_;
-  link_session session_;
-  frame_packets packets_{system()};
-  phase phase_ = phase::down;
-  caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
-  connected_peer peer_;
-  frame hello_;
-  scribe_handle connection_; ///< Set on the dialing side only.
-  scribe_handle carrier_;    ///< The connection with which the link has come up. Set on both sides.
-  std::minstd_rand random_{std::random_device{}()};
-  std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
-  milliseconds pause_;
-  time_point heard_{}; ///< Time of the last frame, or of the last change of `phase_`.
-  time_point spoke_{};
-  time_point ticked_{};
-  std::size_t gathered_ = 0; ///< Messages added to the outbox since the last flush.
-  time_point down_since_{};  ///< Time of the start, or of the loss of the last connection.
-  time_point next_problem_log_{};
-  time_point next_refusal_log_{};
-  std::set<std::string> told_refusals_;       ///< Reasons in the log since the last change of `next_refusal_log_`.
-  std::size_t dials_ = 0;                     ///< Number of attempts. Selects one of the host name's addresses.
-  std::vector<std::uint64_t> shown_renewals_; ///< Part of the own card that the peer has.
-  link_status counters_;                      ///< Only its counters and its refusal are used.
-};
 
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
   : prompt_actor{config},
@@ -143,10 +40,7 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
   if (settings_.dials)
     dial();
   return {
-    [this](const frame& received) {
-      on_frame(received);
-      flush_gathered();
-    },
+    [this](const frame& received) { on_frame(received); },
     [this](link_send& batch) { on_send(batch); },
     [this](const link_retarget& change) { retarget(change); },
     [this](get_link_status) {
@@ -159,6 +53,16 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
     },
     [this](redial_link) { dial(); },
   };
+}
+
+bool peer_link_impl::take_frequent(cafx::next_message& next) {
+  if (auto* batch = next.notice<link_send>())
+    on_send(*batch);
+  else if (const auto* received = next.notice<frame>())
+    on_frame(*received);
+  else
+    return false;
+  return true;
 }
 
 void peer_link_impl::on_exit() {
@@ -407,6 +311,11 @@ void peer_link_impl::send_hello() {
 // -- receiving ------------------------------------------------------------------------------------------------------
 
 void peer_link_impl::on_frame(const frame& received) {
+  handle_kind(received);
+  flush_gathered();
+}
+
+void peer_link_impl::handle_kind(const frame& received) {
   switch (received.kind) {
     case frame_kind::hello: return on_hello(received);
     case frame_kind::refusal:
@@ -587,8 +496,6 @@ link_status peer_link_impl::status() {
   present.dropped_messages += outbox_.dropped();
   return present;
 }
-
-} // namespace
 
 peer_link spawn_peer_link(caf::actor_system& system, link_settings settings) {
   return caf::actor_cast<peer_link>(system.spawn<peer_link_impl>(std::move(settings)));

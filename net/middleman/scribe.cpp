@@ -253,8 +253,10 @@ bool scribe::hand_to_gateway(cafx::execution_context* context, cafx::byte_buffer
   if (!frames_ || heard_ - broker_heard_ >= broker_silence_max)
     return false;
   auto content = frames_->unpack(limits_->destination, cafx::chars(header_), cafx::chars(payload));
-  auto gateway = content ? loop_.system().registry().get(limits_->destination) : nullptr;
-  if (!gateway)
+  if (!gateway_)
+    gateway_ = loop_.system().registry().get(limits_->destination).get();
+  auto gateway = gateway_.lock();
+  if (!content || !gateway)
     return false;
   peer_scope scope{channel_ ? &channel_->peer() : nullptr};
   cafx::enqueue(gateway, nullptr, caf::make_message(std::move(*content)), context);

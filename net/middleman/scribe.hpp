@@ -136,6 +136,7 @@ private:
   socket_limits_ptr limits_;
   socket_stream stream_;
   packet_filter filter_;
+  caf::weak_actor_ptr gateway_;         ///< Receiver of the frames. Null: not looked up yet.
   std::optional<frame_packets> frames_; ///< Set on connections between nodes.
   cafx::byte_buffer header_;            ///< Header of the packet that is being read.
   cafx::byte_buffer staging_;           ///< Bytes that the base class passes to the broker.

@@ -217,11 +217,11 @@ private:
     CAF_REQUIRE(x.net->start(system_, std::move(context)).ok());
     for (std::size_t peer = 1; peer <= 3; ++peer)
       if (peer != number)
-        x.links.emplace(node_id{peer}, linked_node{x.net->open_link({node_id{peer}, {}}), {}, true});
+        x.links.try_emplace(node_id{peer}, linked_node{x.net->open_link({node_id{peer}, {}}), {}, true});
     x.source = system_.spawn(leaders, x.leads);
     x.served = system_.spawn(partition, x.partition);
     partition_table table;
-    table[p] = caf::actor_cast<partition_actor>(caf::actor_cast<caf::strong_actor_ptr>(x.served));
+    table.try_emplace(p, caf::actor_cast<partition_actor>(caf::actor_cast<caf::strong_actor_ptr>(x.served)));
     x.routes->set(std::move(table));
     node_caller_parts parts;
     parts.self = node_id{number};

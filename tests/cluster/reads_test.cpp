@@ -128,6 +128,26 @@ CAF_TEST(reads under load see what was acknowledged on a network that loses repe
   }
 }
 
+CAF_TEST(one timer releases the gathered entries of all partitions after each burst) {
+  auto options = with(1);
+  options.partitions = 6;
+  virtual_cluster cluster{options};
+  cluster.start_all();
+  std::map<partition_id, std::size_t> leaders;
+  for (std::uint64_t id = 1; id <= 6; ++id)
+    leaders[partition_id{id}] = cluster.leader_of(partition_id{id});
+  for (std::size_t known = 9; known < 30; known += 10) { // followers learn of a commit with the next append
+    for (auto n = 0; n < 10; ++n)
+      for (auto [partition, leader] : leaders)
+        CAF_REQUIRE(cluster.propose(leader, partition, "entry").code == status::success);
+    cluster.scheduler.settle();
+    auto has_all = [&](const auto& led) { return cluster.journal_of(another(led.second)).size(led.first) >= known; };
+    CAF_CHECK(std::ranges::none_of(leaders, has_all));
+    CAF_CHECK(cluster.scheduler.run_until([&] { return std::ranges::all_of(leaders, has_all); },
+                                          std::chrono::milliseconds{10}));
+  }
+}
+
 CAF_TEST(a follower gathers the entries of a burst until a read or for ten milliseconds) {
   enum class ending { read, unanswered_read, timer };
   for (auto end : {ending::read, ending::unanswered_read, ending::timer}) {

@@ -63,6 +63,32 @@ CAF_TEST(a packet with another header or type is left to the filter and the brok
   }
 }
 
+CAF_TEST(each field of a frame has the bytes that CAF gives it) {
+  sent.kind = net::frame_kind::fragment;
+  sent.epoch = 0x0102'0304'0506'0708;
+  sent.acked = 0xf1f2'f3f4'f5f6'f7f8;
+  sent.fragment_offset = 300;
+  sent.fragment_total = 70'000;
+  sent.tag = "tag";
+  for (std::size_t size : {1, 127, 128, 16'384}) {
+    sent.body = bytes{std::string(size, 'b')};
+    auto by_caf = cafx::save(nullptr, sent);
+    cafx::byte_buffer own;
+    net::append_frame(own, sent);
+    CAF_CHECK(std::ranges::equal(cafx::chars(own), by_caf));
+    CAF_CHECK(cafx::save(nullptr, net::read_frame(by_caf).value()) == by_caf);
+  }
+}
+
+CAF_TEST(a frame with another length or version is left to the broker) {
+  auto whole = cafx::save(nullptr, sent);
+  for (std::size_t size = 0; size < whole.size(); ++size)
+    CAF_CHECK(!net::read_frame(whole.substr(0, size)));
+  CAF_CHECK(!net::read_frame(whole + 'x'));
+  ++sent.version;
+  CAF_CHECK(!net::read_frame(cafx::save(nullptr, sent)));
+}
+
 CAF_TEST(an invalid frame is not unpacked) {
   sent.receiver = sent.sender;
   CAF_CHECK(!unpack(packets.pack(gateway_id, sent)));

@@ -81,6 +81,23 @@ CAF_TEST(a busy follower allocates for each frame and not for each entry) {
   CAF_CHECK_LESS_OR_EQUAL(large, small + 512 / 42 + 8);
 }
 
+CAF_TEST(a busy session allocates nothing for the result of an entry) {
+  session_table sessions;
+  entry next;
+  next.origin.client = client_id{5};
+  auto allocations_of_round = [&] {
+    auto before = test::allocation_count();
+    for (std::size_t i = 0; i < session_table::results_max; ++i) {
+      next.index = log_index{++next.origin.sequence};
+      sessions.commit(next, 1);
+    }
+    return test::allocation_count() - before;
+  };
+  allocations_of_round();
+  CAF_CHECK_EQUAL(allocations_of_round(), 0u);
+  CAF_CHECK_EQUAL(sessions.look_up(next.origin, 1).first.index, next.index);
+}
+
 CAF_TEST(a busy queue allocates again only after it has shrunk) {
   ring_queue<entry> queue;
   auto allocations_of_round = [&] {

@@ -13,7 +13,7 @@ raft_message of_leader(raft_message_body body) {
 
 /// Returns a batcher that has heard an append directly after a delivery.
 delivery_batcher gathering() {
-  delivery_batcher batcher;
+  delivery_batcher batcher{4096, 8192};
   batcher.heard(of_leader(append_request{{}, {}, {entry{}}}), duration{0});
   return batcher;
 }
@@ -21,29 +21,57 @@ delivery_batcher gathering() {
 } // namespace
 
 CAF_TEST(entries wait only for a short time after a delivery) {
-  CAF_CHECK(!delivery_batcher{}.holds(1, false));
+  CAF_CHECK(!delivery_batcher(4096, 8192).holds({}, log_index{1}, false));
   auto batcher = gathering();
-  CAF_CHECK(batcher.holds(1, false));
+  CAF_CHECK(batcher.holds({}, log_index{1}, false));
   batcher.heard(of_leader(append_request{{}, {}, {entry{}}}), delivery_batcher::gather_time);
-  CAF_CHECK(!batcher.holds(1, false));
+  CAF_CHECK(!batcher.holds({}, log_index{1}, false));
 }
 
 CAF_TEST(entries do not wait if they are many or a caller needs them) {
-  CAF_CHECK(gathering().holds(delivery_batcher::entries_max - 1, false));
-  CAF_CHECK(!gathering().holds(delivery_batcher::entries_max, false));
-  CAF_CHECK(!gathering().holds(1, true));
+  CAF_CHECK(gathering().holds({}, log_index{delivery_batcher::entries_max - 1}, false));
+  CAF_CHECK(!gathering().holds({}, log_index{delivery_batcher::entries_max}, false));
+  CAF_CHECK(!gathering().holds({}, log_index{1}, true));
+  CAF_CHECK(!gathering().holds({}, log_index{0}, false)); // no timer is necessary
+}
+
+CAF_TEST(an append leaves the delivery to a timer that already runs) {
+  auto batcher = gathering();
+  batcher.ask_for_timer();
+  batcher.heard(of_leader(append_request{{}, {}, {entry{}}}), delivery_batcher::gather_time);
+  CAF_CHECK(batcher.holds({}, log_index{1}, false));
 }
 
 CAF_TEST(a message without entries or the timer ends the wait) {
   for (const auto& body : {raft_message_body{heartbeat{}}, {append_request{}}, {snapshot_chunk{}}}) {
     auto batcher = gathering();
     batcher.heard(of_leader(body), duration{0});
-    CAF_CHECK(!batcher.holds(1, false));
+    CAF_CHECK(!batcher.holds({}, log_index{1}, false));
   }
   auto batcher = gathering();
   CAF_CHECK(batcher.ask_for_timer());
   CAF_CHECK(!batcher.ask_for_timer());
-  batcher.timer_came();
-  CAF_CHECK(!batcher.holds(1, false));
+  batcher.timer_came(log_index{1});
+  CAF_CHECK(!batcher.holds({}, log_index{1}, false));
   CAF_CHECK(batcher.ask_for_timer());
+}
+
+CAF_TEST(entries do not wait if they fill a message or half of the cache) {
+  entry large;
+  large.payload = bytes::copy(std::string(3000, 'x'));
+  for (auto batcher : {delivery_batcher{4096, 1 << 20}, delivery_batcher{1 << 20, 8192}})
+    for (log_index applied : {log_index{0}, log_index{2}}) {
+      batcher.heard(of_leader(append_request{{}, {}, {large}}), duration{0});
+      CAF_CHECK(batcher.holds(applied, applied + 1, false));
+      batcher.heard(of_leader(append_request{{}, {}, {large}}), duration{0});
+      CAF_CHECK(!batcher.holds(applied, applied + 2, false));
+    }
+}
+
+CAF_TEST(an append does not stop the delivery of released entries) {
+  auto batcher = gathering();
+  batcher.timer_came(log_index{10});
+  batcher.heard(of_leader(append_request{{}, {}, {entry{}}}), duration{0});
+  CAF_CHECK(!batcher.holds(log_index{9}, log_index{11}, false));
+  CAF_CHECK(batcher.holds(log_index{10}, log_index{11}, false));
 }

@@ -59,6 +59,18 @@ CAF_TEST(entries leave the memory of a leader when all peers have them) {
   CAF_CHECK(x.core.log().memory_bytes() > 0 && x.core.log().memory_bytes() <= raft_log::spare_bytes_max);
 }
 
+CAF_TEST(held entries of a follower stay in memory and go to the state machine at once) {
+  owner x{options_for({1, 2, 3})};
+  for (std::uint64_t i = 1; i <= 100; ++i) {
+    log_position previous{log_index{i - 1}, raft_term{i == 1 ? 0u : 1u}};
+    x.core.step(from_leader(append_request{previous, log_index{i}, {entry_at(i, 1000)}}));
+    auto output = x.core.take_output(false, true);
+    CAF_CHECK(output.apply.empty());
+    x.core.step(durable_input{output.write});
+  }
+  CAF_CHECK_EQUAL(x.core.take_output().apply.size(), 100u);
+}
+
 CAF_TEST(entries leave the memory of a follower when it has applied them) {
   owner x{options_for({1, 2, 3})};
   append_request request{{}, log_index{100}, {}};

@@ -50,12 +50,15 @@ void segment_index::apply(const change& next, record_place place) {
   }
   if (next.what == action::drop) {
     if (auto dropped = partitions_.find(next.partition); dropped != partitions_.end()) {
-      remove_all(dropped->second);
+      remove_all(*dropped->second);
       partitions_.erase(dropped);
     }
     return;
   }
-  auto& in = partitions_[next.partition];
+  auto found = partitions_.find(next.partition);
+  if (found == partitions_.end())
+    found = partitions_.try_emplace(next.partition, std::make_unique<partition_records>()).first;
+  auto& in = *found->second;
   switch (next.what) {
     case action::entry: return put_entry(in, next.index, place);
     case action::config: return put(in.configs[next.index], place);
@@ -79,7 +82,7 @@ void segment_index::put(record_place& old, record_place next) {
     sum = change_sum(sum, std::uint64_t{place.size});
     live_sum_ = change_sum(live_sum_, std::uint64_t{place.size});
     if (sum == 0)
-      live_.erase(place.generation);
+      live_.erase(live_.find(place.generation));
   };
   count(next, std::plus<>{});
   count(old, std::minus<>{});
@@ -161,7 +164,7 @@ record_place segment_index::find(const change& next) const {
   auto found = partitions_.find(next.partition);
   if (found == partitions_.end())
     return {};
-  const auto& in = found->second;
+  const auto& in = *found->second;
   if (next.what == action::config) {
     auto config = in.configs.find(next.index);
     return config == in.configs.end() ? record_place{} : config->second;
@@ -178,7 +181,7 @@ log_index segment_index::last(const record_range& keys) const {
   auto found = partitions_.find(keys.partition);
   if (found == partitions_.end())
     return {};
-  const auto& in = found->second;
+  const auto& in = *found->second;
   if (keys.what == action::config) {
     auto end = in.configs.lower_bound(keys.end);
     return end == in.configs.begin() || std::prev(end)->first < keys.first ? log_index{} : std::prev(end)->first;
@@ -194,7 +197,7 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
   auto found = partitions_.find(keys.partition);
   if (found == partitions_.end())
     return records;
-  const auto& in = found->second;
+  const auto& in = *found->second;
   std::uint64_t sum = 0;
   auto position = distance(in.first, keys.first);
   auto next = in.entries.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(position, in.entries.size()));

@@ -4,11 +4,12 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
+#include "actors/common/sorted_map.hpp"
 #include "wal/format/keys.hpp"
 #include "wal/segment/segment_format.hpp"
 
@@ -86,9 +87,9 @@ private:
   void remove_all(partition_records& in);
   static const record_place* single(const partition_records& in, action what);
 
-  std::unordered_map<partition_id, partition_records> partitions_;
+  sorted_map<partition_id, std::unique_ptr<partition_records>> partitions_;
   std::map<std::string, record_place, std::less<>> values_;
-  std::map<std::uint64_t, std::uint64_t> live_; ///< Size of the valid records by generation.
+  sorted_map<std::uint64_t, std::uint64_t> live_; ///< Size of the valid records by generation.
   std::uint64_t live_sum_ = 0;
 };
 

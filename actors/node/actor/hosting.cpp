@@ -106,7 +106,7 @@ void node_impl::publish_routes() {
     return;
   partition_table table;
   for (const auto& [id, partition] : partitions_)
-    table.emplace_hint(table.end(), id, partition.actor);
+    table.try_emplace(id, partition.actor);
   parts_.routes->set(std::move(table));
   for (const auto& partition : std::exchange(unrouted_, {}))
     send(partition, partition_tick{});

@@ -186,7 +186,7 @@ node_impl::known_link& node_impl::open_link(const node_info& peer, bool member, 
 void node_impl::publish_links() {
   link_table table;
   for (const auto& [id, link] : links_)
-    table.emplace_hint(table.end(), id, link);
+    table.try_emplace(id, link);
   parts_.links->set(std::move(table));
 }
 

@@ -29,6 +29,7 @@
 #include "actors/node/status_feed_actor.hpp"
 #include "actors/partition/actor/awake_partitions.hpp"
 #include "kommander/call.hpp"
+#include "kommander/detail/busy_actor.hpp"
 
 namespace kommander {
 
@@ -61,7 +62,7 @@ struct open_transfer {
   time_point repeat_until{};
 };
 
-class node_impl : public node_actor::base {
+class node_impl : public cafx::busy_actor<node_actor::base> {
 public:
   node_impl(caf::actor_config& cfg, node_parts parts);
 
@@ -124,6 +125,9 @@ private:
 
   // -- requests for one partition ---------------------------------------------------------------------------------
 
+  bool take_frequent(cafx::next_message& next) override;
+  void on_batch_tick(const batch_tick& tick);
+  void on_delivery_tick();
   caf::result<propose_result> on_propose(propose& proposal);
   caf::result<propose_batch_result> on_batch(propose_batch& batch);
   caf::result<pending_tickets> on_get_pending_tickets(const get_pending_tickets& query);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "actors/node/actor/node_impl.hpp"
+#include "kommander/detail/turn.hpp"
 
 namespace kommander {
 
@@ -41,6 +42,32 @@ std::string partitions_text(const partition_map& map) {
 } // namespace
 
 // -- requests for one partition -----------------------------------------------------------------------------------
+
+bool node_impl::take_frequent(cafx::next_message& next) {
+  if (const auto* tick = next.notice<batch_tick>()) {
+    on_batch_tick(*tick);
+    return true;
+  }
+  const auto* proposal = next.request<propose>();
+  if (proposal == nullptr || is_to_forward(*proposal))
+    return false;
+  auto target = target_of(*proposal);
+  auto refusal = charge(target, cost_of(*proposal));
+  if (!refusal)
+    next.pass_on(*this, partitions_.at(target).actor);
+  return !refusal;
+}
+
+void node_impl::on_batch_tick(const batch_tick& tick) {
+  if (auto found = partitions_.find(tick.partition); found != partitions_.end())
+    send(found->second.actor, tick);
+}
+
+void node_impl::on_delivery_tick() {
+  detail::turn woken{system()};
+  for (auto partition : awake_->take_gathering())
+    on_batch_tick({partition});
+}
 
 caf::result<propose_result> node_impl::on_propose(propose& proposal) {
   if (is_to_forward(proposal))

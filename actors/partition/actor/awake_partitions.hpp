@@ -67,6 +67,19 @@ public:
       caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(actor), partition_tick{});
   }
 
+  /// Notes that `partition` holds committed entries. True if it is the first one, which must start the timer.
+  [[nodiscard]] bool await_delivery(partition_id partition) {
+    std::lock_guard guard{mutex_};
+    gathering_.push_back(partition);
+    return gathering_.size() == 1;
+  }
+
+  /// Returns these partitions at the end of the timer.
+  std::vector<partition_id> take_gathering() {
+    std::lock_guard guard{mutex_};
+    return std::exchange(gathering_, {});
+  }
+
   /// Sets the state of the failure detector. Returns the newly suspected nodes: the caller wakes the quiesced
   /// partitions that rely on them.
   std::vector<node_id> believe(liveness_view_ptr view) {
@@ -89,6 +102,7 @@ private:
 
   mutable std::mutex mutex_; ///< Guards the following fields.
   std::map<partition_id, awake_partition> awake_;
+  std::vector<partition_id> gathering_;
   liveness_view_ptr view_; ///< Null: unknown.
 };
 

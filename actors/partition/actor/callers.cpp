@@ -2,9 +2,9 @@
 
 namespace kommander {
 
-void deliver_to(caller& to, propose_result result) {
+void deliver_to(caf::local_actor& self, caller& to, propose_result result) {
   if (auto* proposal = std::get_if<propose_promise>(&to)) {
-    proposal->deliver(std::move(result));
+    cafx::deliver(self, *proposal, std::move(result));
   } else if (auto* slot = std::get_if<batch_slot>(&to)) {
     auto& batch = *slot->batch;
     batch.result.results[slot->entry] = std::move(result);

@@ -8,9 +8,9 @@
 #include <variant>
 
 #include "actors/common/node_budget.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/proposal_callers.hpp"
-#include "actors/raft/ring_queue.hpp"
 #include "kommander/messages.hpp"
 
 namespace kommander {
@@ -120,7 +120,7 @@ private:
 };
 
 /// Answers a proposal or an entry of a batch. Other callers get no answer.
-void deliver_to(caller& to, propose_result result);
+void deliver_to(caf::local_actor& self, caller& to, propose_result result);
 
 /// Returns the explanation of a status for the caller; empty for success.
 std::string explain(status code, partition_id partition);

@@ -26,11 +26,6 @@ void partition_impl::deliver(std::vector<entry> committed) {
     serve_log_copies();
   if (undelivered_.empty())
     return;
-  if (gathers_committed()) {
-    if (deliveries_.ask_for_timer())
-      delayed_send(this, delivery_batcher::wait_max, batch_tick{partition_});
-    return;
-  }
   push_committed();
   after_delivery();
 }
@@ -56,15 +51,22 @@ void partition_impl::take_committed(std::vector<entry> committed) {
 }
 
 /// Partition 0 never gathers, because other partitions wait for its map.
-bool partition_impl::gathers_committed() const noexcept {
+bool partition_impl::gathers_committed() noexcept {
   auto is_awaited = core_.is_leader() || core_.waiting_reads() > 0 || core_.waiting_proposals() > 0;
-  return partition_ && deliveries_.holds(distance(core_.applied_index(), core_.commit_index()), is_awaited);
+  return partition_ && deliveries_.holds(core_.applied_index(), core_.commit_index(), is_awaited);
+}
+
+void partition_impl::await_delivery_tick() {
+  auto node = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer);
+  if (node && parts_.sleep->await_delivery(partition_))
+    delayed_send<caf::message_priority::high>(caf::actor_cast<node_observer>(node), delivery_batcher::gather_time,
+                                              delivery_tick{});
 }
 
 /// False while an export waits: it needs the library's state and the state machine's state as of the same entry.
 bool partition_impl::may_push() const noexcept {
   auto holds = export_.wants_begin() && !delivery_.is_ahead() && !core_.log().splits_proposal(settled());
-  return !undelivered_.empty() && !holds && !awaits_copy() && !gathers_committed();
+  return !undelivered_.empty() && !holds && !awaits_copy();
 }
 
 /// Adds the committed entries to the library's state, and captures this state where compaction may need it.

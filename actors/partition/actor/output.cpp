@@ -38,8 +38,12 @@ void partition_impl::flush(bool may_gather) {
   flushing_ = true;
   do {
     inputs_ = 0;
-    auto holds = may_gather && batcher_.holds(now(), last_durable_ < last_written_, core_.awaits_apply());
-    carry_out(core_.take_output(holds));
+    auto holds = may_gather && core_.has_new_entries()
+                 && batcher_.holds(now(), last_durable_ < last_written_, core_.awaits_apply());
+    auto gathers = may_gather && gathers_committed();
+    if (gathers && deliveries_.ask_for_timer())
+      await_delivery_tick();
+    carry_out(core_.take_output(holds, gathers));
   } while (inputs_ > 0 && works());
   flushing_ = false;
   try_quiesce();

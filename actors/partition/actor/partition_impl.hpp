@@ -47,13 +47,17 @@ public:
 
   behavior_type make_behavior() override;
 
+  resume_result resume(cafx::execution_context* context, std::size_t messages_max) override;
+
   /// Answers all callers, whatever the reason of the end.
   void on_exit() override;
 
 private:
+  bool take_frequent(cafx::next_message& next) override;
+
   // -- requests ---------------------------------------------------------------------------------------------------
 
-  caf::result<propose_result> on_propose(propose& request);
+  caf::delegated<propose_result> on_propose(propose& request);
   caf::result<propose_batch_result> on_batch(propose_batch& request);
   void submit(propose& request, caller&& to);
   proposal_id step_proposal(propose_input input, caller&& to, open_charge charge);
@@ -91,13 +95,19 @@ private:
     return promise;
   }
 
-  /// Carries out a request, or passes it to the forwarder if this node stopped leading after the request was sent.
-  /// The forwarder also takes a request with only a key while the key moves.
-  template <class Request, class Handle>
-  caf::result<application_answer_to<Request>> leads_or_forwards(Request& request, queue_cost cost, Handle handle) {
+  /// True if this node stopped leading after the request was sent. The forwarder also takes a request with only a key
+  /// while the key moves.
+  template <class Request>
+  bool must_forward(const Request& request) {
     auto leads = core_.is_leader() && !core_.is_handing_over() && restored() && !seeks_successor();
     auto has_moved = routing_key(request) != any_key && !owner().accepts(routing_key(request), {});
-    if ((leads && !has_moved) || !request.forward || !parts_.forwarder || !works())
+    return (!leads || has_moved) && request.forward && parts_.forwarder && works();
+  }
+
+  /// Carries out a request, or passes it to the forwarder.
+  template <class Request, class Handle>
+  caf::result<application_answer_to<Request>> leads_or_forwards(Request& request, queue_cost cost, Handle handle) {
+    if (!must_forward(request))
       return handle();
     suspect_leader();
     parts_.proposals->give_back(cost);
@@ -131,6 +141,7 @@ private:
 
   void on_messages(const peer_messages& received);
   void on_tick();
+  void on_batch_tick();
   void on_written(const wal_written& written);
   void on_read(wal_read_done& found);
   void on_stop(const partition_stop& request);
@@ -146,7 +157,7 @@ private:
   }
 
   time_point now() {
-    return local_time(clock().now());
+    return local_time(message_time());
   }
 
   // -- quiescence -------------------------------------------------------------------------------------------------
@@ -233,7 +244,8 @@ private:
   void deliver(std::vector<entry> committed);
   void take_committed(std::vector<entry> committed);
   void push_committed();
-  [[nodiscard]] bool gathers_committed() const noexcept;
+  [[nodiscard]] bool gathers_committed() noexcept;
+  void await_delivery_tick();
   [[nodiscard]] bool may_push() const noexcept;
   /// Reports the handled index to the core, and sends the next entries to the state machine.
   void after_delivery();

@@ -33,10 +33,10 @@ queue_cost cost_of(const propose_batch& request) noexcept {
   return cost;
 }
 
-caf::result<propose_result> partition_impl::on_propose(propose& request) {
+caf::delegated<propose_result> partition_impl::on_propose(propose& request) {
   submit(request, make_response_promise<propose_promise>());
   stepped();
-  return caf::delegated<propose_result>{};
+  return {};
 }
 
 caf::result<propose_batch_result> partition_impl::on_batch(propose_batch& request) {
@@ -76,7 +76,7 @@ void partition_impl::submit(propose& request, caller&& to) {
     suspect_leader();
     parts_.proposals->give_back(cost);
     parts_.counters->count_proposal(early->code, cost.entries);
-    deliver_to(to, std::move(*early));
+    deliver_to(*this, to, std::move(*early));
     return;
   }
   auto at = now();

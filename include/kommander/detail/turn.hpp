@@ -6,7 +6,7 @@
 #include <array>
 #include <cstddef>
 
-#include "kommander/detail/caf_compat.hpp"
+#include "kommander/detail/busy_actor.hpp"
 
 namespace kommander::detail {
 
@@ -38,9 +38,9 @@ private:
 
 /// Base of actors that never block, and may therefore run in a `turn`.
 template <class Base>
-class prompt_actor : public Base {
+class prompt_actor : public cafx::busy_actor<Base> {
 public:
-  using Base::Base;
+  using cafx::busy_actor<Base>::busy_actor;
   using Base::enqueue;
 
   cafx::enqueue_result enqueue(caf::mailbox_element_ptr message, cafx::execution_context* from) override {

@@ -74,6 +74,17 @@ std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
 }
 
+/// Fulfils a promise of `self`. CAF would allocate the answer and its place in the mailbox separately.
+template <class T>
+void deliver(caf::local_actor& self, caf::typed_response_promise<T>& typed, T&& answer) {
+  caf::response_promise& promise = typed;
+  if (!promise.source() || !promise.stages().empty())
+    return void(typed.deliver(std::move(answer)));
+  promise.source()->get()->enqueue(
+    caf::make_mailbox_element(self.ctrl(), promise.id().response_id(), {}, std::move(answer)), self.context());
+  promise = caf::response_promise{};
+}
+
 /// Returns the state of a stateful actor.
 template <class Self>
 auto& state(Self* self) {
@@ -150,14 +161,6 @@ std::string save(caf::actor_system* system, Ts... values) {
   byte_buffer buffer;
   caf::binary_serializer out{system != nullptr ? system->dummy_execution_unit() : nullptr, buffer};
   return out(values...) ? std::string{} : std::string{buffer.begin(), buffer.end()};
-}
-
-/// Appends a value in the same format. It must have one, without an actor system.
-template <class T>
-void append_saved(byte_buffer& to, T& value) {
-  caf::binary_serializer out{nullptr, to};
-  out.seek(to.size());
-  std::ignore = out(value);
 }
 
 /// Reverses `save`. Returns false if `from` does not begin with such values.

@@ -66,6 +66,11 @@ std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{std::move(received.get_mutable_as<T>(0))} : std::nullopt;
 }
 
+template <class T>
+void deliver(caf::local_actor&, caf::typed_response_promise<T>& promise, T&& answer) {
+  promise.deliver(std::move(answer));
+}
+
 template <class Self>
 auto& state(Self* self) {
   return self->state();
@@ -144,11 +149,6 @@ std::string save(caf::actor_system* system, Ts... values) {
   if (!(out.apply(values) && ...))
     return {};
   return {reinterpret_cast<const char*>(buffer.data()), buffer.size()};
-}
-
-template <class T>
-void append_saved(byte_buffer& to, T& value) {
-  std::ignore = caf::binary_serializer{to}.apply(value);
 }
 
 template <class... Ts>

@@ -1,5 +1,5 @@
 // Queue in one block of memory.
-#include "actors/raft/ring_queue.hpp"
+#include "actors/common/ring_queue.hpp"
 
 #define CAF_SUITE ring_queue
 #include <caf/test/unit_test.hpp>
