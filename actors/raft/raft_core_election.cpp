@@ -298,6 +298,10 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
     // Granted only for a new term, and to a log that could win (thesis, section 9.6).
     auto grants = !is_quarantined() && message.term > state_.current_term && log_.is_up_to_date(request.last);
     send(message.from, grants ? message.term : state_.current_term, vote_reply{true, grants});
+    // The early candidate may lack the last entries of the lost leader. This follower then takes its place.
+    auto* self = std::get_if<follower>(&role_);
+    if (self != nullptr && self->leader && message.term > state_.current_term && !log_.is_up_to_date(request.last))
+      self->election_timeout = std::min(self->election_timeout, options_.election_timeout_min);
     return;
   }
   // One vote per term (Raft paper, section 5.2; design rule 1).

@@ -103,6 +103,22 @@ CAF_TEST(a follower that has lost its leader repeats its first pre vote after on
   CAF_CHECK(x.core.next_deadline() > first + options.election_timeout_min);
 }
 
+CAF_TEST(a follower that has lost its leader campaigns at once if a candidate has a shorter log) {
+  auto options = options_for({1, 2, 3});
+  auto deadline_after = [&](duration silence, std::uint64_t last) {
+    owner x{options, recovered_log(5)};
+    x.core.step(raft_message{options.partition, node_id{3}, options.self, raft_term{1}, heartbeat{}});
+    x.advance(silence);
+    x.core.step(raft_message{options.partition, node_id{2}, options.self, raft_term{2},
+                             vote_request{true, false, {log_index{last}, raft_term{1}}}});
+    return x.core.next_deadline() - time_point{};
+  };
+  auto least = options.election_timeout_min;
+  CAF_CHECK(deadline_after(least, 4) == least);
+  CAF_CHECK(deadline_after(least, 5) > least);
+  CAF_CHECK(deadline_after(least / 2, 4) > least); // the leader may still run
+}
+
 CAF_TEST(every campaign draws a new timeout) {
   owner x{options_for({1, 2, 3})};
   std::set<duration> spans;
