@@ -270,7 +270,7 @@ int main(int argc, char** argv) {
   options opts;
   std::vector<std::string> nodes;
   app.add_option("--nodes", nodes, "All nodes with their client ports: name@host:port,...")->required()->delimiter(',');
-  app.add_option("--partitions", opts.partitions, "Number of partitions of the cluster")
+  app.add_option("--partitions", opts.partitions, "Number of partitions to keep busy. It only limits the open lines")
     ->check(CLI::Range(1, 100'000))
     ->capture_default_str();
   app.add_option("--in-flight", opts.in_flight_max, "Maximum unanswered lines per partition; lines above 64 wait")

@@ -63,7 +63,7 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
   auto found = starts_.find(peer.node);
   if (found != starts_.end() && is_older(peer, found->second))
     return std::string{old_copy} + ", which lacks what this disk had after start "
-           + std::to_string(found->second.number) + ": end that process, and delete the copy";
+           + std::to_string(found->second.number) + ": end that process, and use only the newest folder of this node";
   auto renewals = peer.renewals.empty() ? 0 : peer.renewals.front();
   if (found != starts_.end() && found->second.number == peer.start)
     renewals = std::max(renewals, found->second.renewals); // cards may arrive in another order

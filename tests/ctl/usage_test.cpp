@@ -4,6 +4,7 @@
 #include "kommander/kommander.hpp"
 
 #include <caf/test/unit_test.hpp>
+#include <filesystem>
 
 #include "tests/process/harness/program.hpp"
 
@@ -60,6 +61,20 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
   }
   CAF_CHECK(run({"status", "--node", "somewhere"}).says("somewhere"));
   CAF_CHECK(run({"inspect", "--wal-path", "x", "--members", "n1"}).says("name@host:port"));
+}
+
+CAF_TEST(commands for a stopped node create no log at a mistyped path) {
+  scratch_folder folder;
+  std::filesystem::create_directories(folder / "n1/log");
+  for (const auto& path : {folder / "typo", folder / "n1"})
+    for (auto arguments : {std::vector<std::string>{"inspect"},
+                           {"copy-log", "--to-path", folder / "copy"},
+                           {"recover", "n1", "--reason", "test", "--yes"}}) {
+      arguments.push_back("--wal-path=" + path);
+      auto result = run(arguments);
+      CAF_CHECK(result.end == (ending{1, 0}) && result.says("no log in '" + path));
+    }
+  CAF_CHECK_EQUAL(std::distance(std::filesystem::recursive_directory_iterator{folder / ""}, {}), 2);
 }
 
 CAF_TEST(wrong values in the variables for TLS are refused) {
