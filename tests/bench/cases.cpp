@@ -2,6 +2,7 @@
 
 #include <filesystem>
 #include <fstream>
+#include <iostream>
 #include <map>
 
 #include "tests/bench/cluster.hpp"
@@ -59,11 +60,19 @@ std::vector<std::string> case_names() {
 }
 
 int run_cases(bench_options options) {
+  if (options.cases.empty())
+    options.cases = case_names();
+  for (const auto& name : options.cases)
+    if (!options.baseline.empty() && stored_rate(options.baseline, name) <= 0) {
+      std::cerr << "--baseline: '" << options.baseline << "' has no rate of the case " << name
+                << "; give an output of --mode cases, or choose its cases with --case\n";
+      return 1;
+    }
   options.mode = "processes";
   options.directory += "/case";
   std::map<std::string, std::vector<double>> rates;
   for (std::uint32_t turn = 0; turn < std::max(options.runs, turns_min); ++turn) {
-    for (const auto& name : options.cases.empty() ? case_names() : options.cases) {
+    for (const auto& name : options.cases) {
       auto plan = all_cases.at(name);
       plan.warm_up_seconds = options.warm_up_seconds;
       plan.seconds = options.seconds;

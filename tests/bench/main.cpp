@@ -180,11 +180,12 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--baseline", options.baseline, "with cases: the output of an earlier run")->check(CLI::ExistingFile);
   app.add_option("--payload", options.payloads, "bytes of a payload")->check(CLI::PositiveNumber);
   app.add_option("--batch", options.batches, "payloads of one proposal")->check(CLI::PositiveNumber);
-  app.add_option("--in-flight", options.in_flight, "proposals outstanding")->check(CLI::PositiveNumber);
+  app.add_option("--in-flight", options.in_flight, "open proposals of all partitions together")
+    ->check(CLI::PositiveNumber);
   app.add_option("--partitions", options.partitions, "partitions")->check(CLI::PositiveNumber);
   app.add_option("--seconds", options.seconds, "counted seconds of each figure")->check(CLI::PositiveNumber);
   app.add_option("--warm-up", options.warm_up_seconds, "seconds before counting")->check(CLI::NonNegativeNumber);
-  app.add_option("--runs", options.runs, "repetitions")->check(CLI::PositiveNumber);
+  app.add_option("--runs", options.runs, "repetitions; with cases at least 3")->check(CLI::PositiveNumber);
   app.add_option("--trials", options.trials, "failovers")->check(CLI::PositiveNumber);
   app
     .add_option("--entries", options.entries, "of the log that is restored, or that the dead follower lacks in the end")
@@ -208,6 +209,16 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--ports", options.ports)->group("");
   app.add_option("--client-port", options.client_port)->group("");
   app.add_option("--may-lead", options.may_lead)->group("");
+}
+
+/// Refuses options of a load that this mode would ignore.
+void check_mode(const CLI::App& app, const bench_options& options) {
+  for (const auto* name : {"--case", "--baseline"})
+    if (app.count(name) > 0 && options.mode != "cases")
+      throw CLI::ValidationError{name, "only the named cases use it; add --mode cases"};
+  for (const auto* name : {"--partitions", "--in-flight", "--payload", "--batch"})
+    if (app.count(name) > 0 && options.mode == "cases")
+      throw CLI::ValidationError{name, "each named case has its own load; remove this option or --mode cases"};
 }
 
 int run(bench_options options) {
@@ -245,6 +256,7 @@ int main(int argc, char** argv) {
   kommander::bench::bench_options options;
   CLI::App app{"Measures a cluster of three nodes; prints JSON lines"};
   kommander::bench::declare(app, options);
+  app.callback([&] { kommander::bench::check_mode(app, options); });
   CLI11_PARSE(app, argc, argv);
   return kommander::bench::run(std::move(options));
 }
