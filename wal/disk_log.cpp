@@ -76,7 +76,8 @@ public:
       next.payload = next.payload.compacted(); // outlives the buffer of the read
       into_.configs.push_back(next);
     }
-    previous_ = std::move(next);
+    previous_.term = next.term;
+    previous_.time = next.time;
     return true;
   }
 
@@ -104,7 +105,7 @@ private:
   partition_id partition_;
   recovered_partition& into_;
   raft_term term_;
-  entry previous_;
+  entry previous_;     ///< Only its term and time.
   log_index proposal_; ///< First entry of the proposal that the next entry may belong to.
 };
 

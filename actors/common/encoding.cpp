@@ -78,17 +78,7 @@ void byte_writer::put(const entry& x) {
 
 // -- byte_reader --------------------------------------------------------------------------------------------------
 
-std::uint8_t byte_reader::get_byte() {
-  if (rest_.empty()) {
-    fail();
-    return 0;
-  }
-  auto x = static_cast<std::uint8_t>(rest_.front());
-  rest_.remove_prefix(1);
-  return x;
-}
-
-std::uint64_t byte_reader::get_varint() {
+std::uint64_t byte_reader::get_long_varint() {
   std::uint64_t x = 0;
   const auto* input = rest_.data();
   auto size = std::min(rest_.size(), varint_bytes_max);
@@ -143,25 +133,28 @@ hlc_timestamp byte_reader::get_timestamp() {
 }
 
 entry byte_reader::get_entry() {
-  auto index = get_number<log_index_tag>();
-  auto term = get_number<raft_term_tag>();
-  auto time = get_timestamp();
+  entry found;
+  get_entry(found);
+  return found;
+}
+
+void byte_reader::get_entry(entry& into) {
+  (*this)(into.index, into.term, into.time);
   auto flagged_kind = get_byte();
-  auto kind = static_cast<entry_kind>(flagged_kind & ~has_origin);
-  entry_origin origin;
+  into.kind = static_cast<entry_kind>(flagged_kind & ~has_origin);
+  into.origin = {};
   if ((flagged_kind & has_origin) != 0) {
-    origin.client = get_number<client_id_tag>();
-    origin.sequence = get_varint();
-    if (!origin.client)
+    (*this)(into.origin.client, into.origin.sequence);
+    if (!into.origin.client)
       fail(); // each entry has only one valid encoding
   }
   auto type = get_view();
-  auto payload = get_bytes();
-  if (!is_valid(kind) || type.size() > 255)
-    fail();
-  if (!ok_)
-    return {};
-  return {index, term, time, kind, std::string{type}, std::move(payload), origin};
+  into.payload = get_bytes();
+  require(is_valid(into.kind) && type.size() <= 255);
+  if (ok_)
+    into.type = type;
+  else
+    into = {};
 }
 
 } // namespace kommander

@@ -28,6 +28,8 @@ delivery_core::delivery_core(replicated_state state, log_index restore_until, lo
 void delivery_core::push(std::vector<entry> committed) {
   for (auto& next : committed) {
     auto index = next.index;
+    if (index > skip_until_ && state_.commit_if_plain(next))
+      continue;
     auto effect = state_.commit(std::move(next));
     if (effect.deliver && index > skip_until_)
       next = std::move(*effect.deliver);

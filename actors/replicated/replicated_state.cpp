@@ -28,6 +28,14 @@ entry_outcome refusal(const entry& x, const session_table::answer& known) {
 
 } // namespace
 
+bool replicated_state::commit_if_plain(const entry& x) noexcept {
+  if (x.kind != entry_kind::command || x.origin.client)
+    return false;
+  last_delivered_ = index_ = x.index;
+  milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
+  return true;
+}
+
 replicated_state::effect replicated_state::commit(entry x) {
   index_ = x.index;
   milliseconds_ = std::max(milliseconds_, x.time.milliseconds());

@@ -45,6 +45,9 @@ public:
   /// Applies the next committed entry.
   effect commit(entry next);
 
+  /// Does the same for a command without a client, which is always delivered unchanged. False: the entry needs `commit`.
+  bool commit_if_plain(const entry& next) noexcept;
+
   /// Returns the last committed entry.
   [[nodiscard]] log_index index() const noexcept {
     return index_;

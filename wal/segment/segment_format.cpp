@@ -32,7 +32,7 @@ bool has_record(action what) noexcept {
 
 bool is_known(std::uint8_t tag) noexcept {
   constexpr std::string_view known{"egbsckmtlhd"};
-  return std::ranges::find(known, static_cast<char>(tag)) != known.end();
+  return tag == 'e' || std::ranges::find(known, static_cast<char>(tag)) != known.end();
 }
 
 } // namespace
@@ -113,14 +113,15 @@ void encode(std::string& directory, const change& next) {
     writer.put_varint(next.size);
 }
 
-std::uint64_t directory_reader::varint() {
+inline std::uint64_t directory_reader::varint() {
   std::uint64_t number = 0;
-  for (unsigned shift = 0; shift < 64 && !rest_.empty(); shift += 7) {
-    auto next = static_cast<std::uint8_t>(rest_.front());
-    rest_.remove_prefix(1);
-    number |= std::uint64_t{next & 0x7fu} << shift;
-    if (next < 0x80)
+  for (std::size_t i = 0; i < 10 && i < rest_.size(); ++i) {
+    auto next = static_cast<std::uint8_t>(rest_[i]);
+    number |= std::uint64_t{next & 0x7fu} << (7 * i);
+    if (next < 0x80) {
+      rest_.remove_prefix(i + 1);
       return number;
+    }
   }
   ok_ = false;
   return 0;

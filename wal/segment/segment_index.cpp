@@ -203,7 +203,12 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
   auto next = in.entries.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(position, in.entries.size()));
   for (; next != in.entries.end() && in.first + position < keys.end && sum < bytes_max; ++next, ++position)
     if (*next) {
-      records.push_back({in.first + position, *next});
+      if (records.empty()) // the next records probably have a similar size
+        records.reserve(std::min<std::uint64_t>(
+          {in.entries.size() - position, distance(keys.first, keys.end), bytes_max / next->size + 1}));
+      auto& added = records.emplace_back();
+      added.index = in.first + position;
+      added.place = *next;
       sum += next->size;
     }
   return records;

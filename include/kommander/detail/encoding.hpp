@@ -200,8 +200,21 @@ public:
     // nop
   }
 
-  std::uint8_t get_byte();
-  std::uint64_t get_varint(); ///< Refuses values above 64 bits and encodings that are longer than necessary.
+  std::uint8_t get_byte() {
+    if (rest_.empty()) {
+      fail();
+      return 0;
+    }
+    auto next = static_cast<std::uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    return next;
+  }
+
+  /// Refuses values above 64 bits and encodings that are longer than necessary.
+  std::uint64_t get_varint() {
+    return !rest_.empty() && static_cast<std::uint8_t>(rest_.front()) < 0x80 ? get_byte() : get_long_varint();
+  }
+
   std::uint64_t get_fixed64();
   std::string_view get_view(); ///< Content of a byte string; empty after an error.
   bytes get_bytes();           ///< The same as a slice of the owner.
@@ -352,6 +365,9 @@ public:
   }
 
 private:
+  std::uint64_t get_long_varint();
+  void get_entry(entry& into);
+
   template <class T>
   void get_value(T& value) {
     if constexpr (std::is_same_v<T, bool>)
@@ -365,7 +381,7 @@ private:
     else if constexpr (std::is_same_v<T, hlc_timestamp>)
       value = get_timestamp();
     else if constexpr (std::is_same_v<T, entry>)
-      value = get_entry();
+      get_entry(value);
     else if constexpr (requires { T{std::uint64_t{}}.value(); })
       value = T{get_varint()};
     else
