@@ -24,7 +24,7 @@ kommander_folder(swim USES common COLD
         swim/swim_core_probes.cpp swim/swim_message.cpp
   ACTORS swim/swim_actor.cpp)
 kommander_folder(wal_scheduler USES common
-  ACTORS wal_scheduler/wal_reader_actor.cpp wal_scheduler/wal_writer_actor.cpp)
+  ACTORS wal_scheduler/wal_collector_actor.cpp wal_scheduler/wal_reader_actor.cpp wal_scheduler/wal_writer_actor.cpp)
 kommander_folder(peers USES replicated
   CORES peers/call_table.cpp peers/node_request.cpp)
 kommander_folder(partition USES peers swim wal_scheduler

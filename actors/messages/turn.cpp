@@ -27,6 +27,12 @@ turn::~turn() {
       intrusive_ptr_release(job);
   }
   present_turn = nullptr;
+  for (auto* job : deferred_.jobs)
+    cafx::schedule(*scheduler_, job);
+}
+
+cafx::execution_context* turn::context_for(caf::local_actor& sender) noexcept {
+  return present_turn != nullptr && present_turn->serves(sender.system()) ? &present_turn->deferred_ : sender.context();
 }
 
 turn* turn::current() noexcept {

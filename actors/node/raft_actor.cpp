@@ -8,6 +8,7 @@
 #include "actors/common/log_metadata.hpp"
 #include "actors/node/actor/node_impl.hpp"
 #include "actors/node/partition_settings.hpp"
+#include "actors/wal_scheduler/wal_collector_actor.hpp"
 
 namespace kommander {
 
@@ -188,7 +189,7 @@ void node_impl::start_all() {
   options.slow_write_log = config.slow_wal_log;
   options.counters = writer_counters_;
   for (std::uint32_t i = 0; i < config.wal_writers; ++i)
-    writers_.push_back(watch(spawn_wal_writer(system(), parts_.log, options)));
+    writers_.push_back(watch(spawn_wal_collector(system(), spawn_wal_writer(system(), parts_.log, options))));
   for (std::uint32_t i = 0; i < config.wal_readers; ++i)
     readers_.push_back(
       watch(spawn_wal_reader(system(), parts_.log, {config.detached_wal_actors, config.slow_wal_log})));

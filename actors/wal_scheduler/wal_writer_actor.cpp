@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <thread>
 #include <vector>
 
@@ -45,7 +46,10 @@ public:
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
-      [this](wal_write& request) { gather(std::move(request)); },
+      [this](wal_write& request) {
+        gather({&request, 1});
+      },
+      [this](wal_writes& request) { gather(request.writes); },
       [this](wal_compact& request) { compact(request); },
       [this](const wal_drop& request) { drop(request); },
       [this](const wal_set_metadata& request) { set_metadata(request); },
@@ -60,19 +64,20 @@ public:
 
 private:
   bool take_frequent(cafx::next_message& next) override {
-    auto* request = next.notice<wal_write>();
+    auto* request = next.notice<wal_writes>();
     if (request != nullptr)
-      gather(std::move(*request));
+      gather(request->writes);
     return request != nullptr;
   }
 
   /// Writes that arrive during a group write wait in the mailbox. All of them go into the next group. The mailbox does
   /// become empty, because each partition limits its unanswered writes.
-  void gather(wal_write&& request) {
-    if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
-      send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
-    else
-      waiting_.push_back(std::move(request));
+  void gather(std::span<wal_write> requests) {
+    for (auto& request : requests)
+      if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
+        send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
+      else
+        waiting_.push_back(std::move(request));
     if (waiting_.size() < options_.group_partitions_max && options_.linger > std::chrono::milliseconds{0}) {
       if (!std::exchange(lingers_, true))
         delayed_send(this, options_.linger, wal_flush{});

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "actors/common/node_counters.hpp"
 #include "kommander/detail/caf_compat.hpp"
@@ -37,6 +38,11 @@ struct wal_write {
   partition_write work;
   write_sequence sequence;
   wal_write_client client;
+};
+
+/// Has the same effect as its writes in this order, but wakes the writer only once.
+struct wal_writes {
+  std::vector<wal_write> writes;
 };
 
 /// The answer to a `wal_compact`.
@@ -89,8 +95,8 @@ struct wal_set_metadata {
 /// The writer's message to itself: it writes the waiting group.
 struct wal_flush {};
 
-using wal_writer =
-  cafx::typed<void(wal_write), void(wal_compact), void(wal_drop), void(wal_set_metadata), void(wal_flush)>;
+using wal_writer = cafx::typed<void(wal_write), void(wal_writes), void(wal_compact), void(wal_drop),
+                               void(wal_set_metadata), void(wal_flush)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -137,3 +143,4 @@ KOMMANDER_LOCAL_MESSAGE(20'465, kommander::wal_metadata_set)
 KOMMANDER_LOCAL_MESSAGE(20'466, kommander::wal_set_metadata)
 KOMMANDER_LOCAL_MESSAGE(20'467, kommander::wal_compact)
 KOMMANDER_LOCAL_MESSAGE(20'468, kommander::wal_compacted)
+KOMMANDER_LOCAL_MESSAGE(20'469, kommander::wal_writes)

@@ -71,6 +71,22 @@ CAF_TEST(a turn runs a chain of prompt actors but no actor of the application) {
   CAF_CHECK((seen == std::vector{1, 2, 3}));
 }
 
+CAF_TEST(an actor of the application can wait for the end of the turn) {
+  auto application =
+    system.spawn([this]() -> caf::behavior { return {[this](int number) { seen.push_back(number); }}; });
+  auto sender = idle_relay();
+  {
+    turn woken{system};
+    auto* context = turn::context_for(*static_cast<relay*>(caf::actor_cast<caf::abstract_actor*>(sender)));
+    cafx::enqueue(caf::actor_cast<caf::strong_actor_ptr>(application), nullptr, caf::make_message(1), context);
+    scheduler.settle();
+    CAF_CHECK(seen.empty());
+  }
+  CAF_CHECK(seen.empty());
+  scheduler.settle();
+  CAF_CHECK(seen == std::vector{1});
+}
+
 CAF_TEST(the rest of a large round goes to the scheduler) {
   std::vector<caf::actor> all(turn::jobs_max + 2);
   std::ranges::generate(all, [this] { return idle_relay(); });

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstddef>
+#include <vector>
 
 #include "kommander/detail/busy_actor.hpp"
 
@@ -27,13 +28,27 @@ public:
   /// True if the turn may run actors of `system`. A process may have several systems.
   [[nodiscard]] bool serves(caf::actor_system& system) const noexcept;
 
+  /// Returns the context for a message from `sender` to an actor of the application. Within a turn, that actor wakes only at
+  /// its end, and finds the messages of all partitions.
+  static cafx::execution_context* context_for(caf::local_actor& sender) noexcept;
+
 private:
+  /// Actors that go to the scheduler at the end.
+  struct deferred_jobs final : cafx::job_sink {
+    void take_job(caf::resumable* job) override {
+      jobs.push_back(job);
+    }
+
+    std::vector<caf::resumable*> jobs;
+  };
+
   void take_job(caf::resumable* job) override;
 
   cafx::execution_context* scheduler_;
   std::array<caf::resumable*, jobs_max> jobs_;
   std::size_t next_ = 0; ///< Position of the first job that has not run.
   std::size_t end_ = 0;
+  deferred_jobs deferred_;
 };
 
 /// Base of actors that never block, and may therefore run in a `turn`.

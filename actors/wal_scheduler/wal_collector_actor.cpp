@@ -1,0 +1,81 @@
+#include "actors/wal_scheduler/wal_collector_actor.hpp"
+
+#include <utility>
+
+#include "kommander/detail/turn.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Number of writes that leave even if the mailbox is not empty.
+constexpr std::size_t collected_writes_max = 256;
+
+class wal_collector_impl final : public detail::prompt_actor<wal_writer::base> {
+public:
+  wal_collector_impl(caf::actor_config& config, wal_writer writer) : prompt_actor{config}, writer_{std::move(writer)} {}
+
+  const char* name() const override {
+    return "kommander.wal_collector";
+  }
+
+  behavior_type make_behavior() override {
+    cafx::use_library_handlers(this);
+    set_exit_handler([this](caf::exit_msg& request) {
+      flush();
+      send_exit(writer_, request.reason);
+    });
+    set_down_handler([this](caf::down_msg& down) { quit(down.reason); });
+    monitor(writer_);
+    return {
+      [this](wal_write& request) { collect(request); },        [this](wal_writes& request) { pass_on(request); },
+      [this](wal_compact& request) { pass_on(request); },      [this](wal_drop& request) { pass_on(request); },
+      [this](wal_set_metadata& request) { pass_on(request); }, [this](wal_flush& request) { pass_on(request); },
+    };
+  }
+
+  /// The writer must also end if this actor was killed.
+  void on_exit() override {
+    round_.writes.clear();
+    caf::anon_send_exit(std::exchange(writer_, {}), caf::exit_reason::user_shutdown);
+  }
+
+private:
+  bool take_frequent(cafx::next_message& next) override {
+    auto* request = next.notice<wal_write>();
+    if (request != nullptr)
+      collect(*request);
+    return request != nullptr;
+  }
+
+  void collect(wal_write& request) {
+    round_.writes.reserve(last_size_);
+    round_.writes.push_back(std::move(request));
+    if (round_.writes.size() >= collected_writes_max || cafx::mailbox_is_empty(this))
+      flush();
+  }
+
+  template <class Request>
+  void pass_on(Request& request) {
+    flush();
+    caf::anon_send(writer_, std::move(request));
+  }
+
+  void flush() {
+    last_size_ = round_.writes.size();
+    if (last_size_ > 0)
+      caf::anon_send(writer_, std::exchange(round_, {}));
+  }
+
+  wal_writer writer_;
+  wal_writes round_;
+  std::size_t last_size_ = 0; ///< Of the last round. The next one is probably similar.
+};
+
+} // namespace
+
+wal_writer spawn_wal_collector(caf::actor_system& system, wal_writer writer) {
+  return system.spawn<wal_collector_impl>(std::move(writer));
+}
+
+} // namespace kommander
