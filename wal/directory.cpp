@@ -12,6 +12,7 @@
 #include "actors/common/log.hpp"
 #include "kommander/detail/descriptors.hpp"
 #include "kommander/detail/library_logger.hpp"
+#include "kommander/wal.hpp"
 
 namespace kommander {
 
@@ -58,6 +59,12 @@ std::string_view adapter_in(const std::string& path) {
     if (std::filesystem::exists(path + "/" + file, ignored))
       return adapter;
   return {};
+}
+
+bool may_hold_log(const std::string& path) {
+  std::error_code error;
+  return !adapter_in(path).empty() || std::filesystem::exists(path + "/LOCK", error) || error
+         || std::filesystem::is_regular_file(path, error); // the adapter explains that mistake
 }
 
 result<done> refuse_other_log(const std::string& path, std::string_view adapter) {

@@ -5,7 +5,6 @@
 #include "output.hpp"
 
 #include <algorithm>
-#include <filesystem>
 #include <iostream>
 
 namespace ctl {
@@ -14,12 +13,9 @@ using namespace kommander;
 
 namespace {
 
-/// Refuses a path without files, because an adapter would create a log there.
+/// Refuses a path without a log, because an adapter would create one there.
 wal_factory log_of(const options& line) {
-  std::error_code error;
-  std::filesystem::directory_iterator files{line.wal_path, error};
-  auto is_file = [&error](const auto& file) { return file.is_regular_file(error); };
-  if (std::none_of(begin(files), end(files), is_file) && (!error || error == std::errc::no_such_file_or_directory))
+  if (!may_hold_log(line.wal_path))
     throw ending{exit_status::refused,
                  "--wal-path: there is no log in '" + line.wal_path + "'; give the same folder as to the server"};
   return wal_by_name(line.wal_adapter, line.wal_path);

@@ -87,10 +87,7 @@ bool prepare_folders(const server::options& options) {
 
 /// Reads the log without changing its content. Returns the exit status.
 int check_log(const server::options& options) {
-  std::error_code error;
-  std::filesystem::directory_iterator files{options.wal_path, error}; // a new volume has a folder lost+found
-  auto has_files = std::any_of(begin(files), end(files), [](const auto& file) { return file.is_regular_file(); });
-  if (!has_files && (!error || error == std::errc::no_such_file_or_directory)) {
+  if (!may_hold_log(options.wal_path)) {
     std::cout << "The settings are valid. There is no log in '" << options.wal_path << "' yet.\n";
     return EXIT_SUCCESS;
   }

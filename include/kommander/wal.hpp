@@ -170,6 +170,10 @@ struct segment_wal_options {
   bool sync_writes = true;
   /// Size of a new file, in bytes: 64 KiB to 1 GiB.
   std::size_t segment_bytes = std::size_t{64} << 20;
+  /// Bytes of each file that are written through the page cache. Later writes bypass it (`O_DIRECT`). They are faster and equally
+  /// durable, but their first read needs the disk. `SIZE_MAX`: all writes use the cache. They also do without `sync_writes`, before
+  /// Linux 6.1, on file systems without direct writes, or if `segment_bytes` is no multiple of 4,096.
+  std::size_t cached_bytes_max = std::size_t{64} << 10;
 };
 
 /// Returns a log in preallocated files in the directory `path`, created with mode 0700 (owner only). It needs less
@@ -179,6 +183,10 @@ wal_factory segment_wal(std::string path, segment_wal_options options = {});
 /// Returns the log `rocksdb`, `sqlite` or `segment` in the directory `path`, for a setting with its name. `auto`: as the log
 /// there was written; a new one is `segment`. The factory returns an error for another name.
 wal_factory wal_by_name(const std::string& name, std::string path);
+
+/// False if `path` is missing, or has no file of these three logs. They would create a new log there. True also for a
+/// damaged log, and for a directory that cannot be read.
+bool may_hold_log(const std::string& path);
 
 /// Content of a log in memory. It outlives the `wal` objects that use it, so a test can restart a node.
 class memory_wal_store;

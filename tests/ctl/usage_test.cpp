@@ -5,6 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 #include <filesystem>
+#include <fstream>
 
 #include "tests/process/harness/program.hpp"
 
@@ -66,6 +67,7 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
 CAF_TEST(commands for a stopped node create no log at a mistyped path) {
   scratch_folder folder;
   std::filesystem::create_directories(folder / "n1/log");
+  std::ofstream{folder / "n1/notes"} << "another file";
   for (const auto& path : {folder / "typo", folder / "n1"})
     for (auto arguments : {std::vector<std::string>{"inspect"},
                            {"copy-log", "--to-path", folder / "copy"},
@@ -74,7 +76,7 @@ CAF_TEST(commands for a stopped node create no log at a mistyped path) {
       auto result = run(arguments);
       CAF_CHECK(result.end == (ending{1, 0}) && result.says("no log in '" + path));
     }
-  CAF_CHECK_EQUAL(std::distance(std::filesystem::recursive_directory_iterator{folder / ""}, {}), 2);
+  CAF_CHECK_EQUAL(std::distance(std::filesystem::recursive_directory_iterator{folder / ""}, {}), 3);
 }
 
 CAF_TEST(wrong values in the variables for TLS are refused) {

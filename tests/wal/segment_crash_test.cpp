@@ -1,6 +1,6 @@
 // Crash matrix of the segment log: a scripted sequence of calls, interrupted before each operation of the file system, on
 // disks that fail or are full at each operation, and with flipped bits. The files are small, so that each is used again
-// several times, and old records always lie behind the new ones.
+// several times, and old records always lie behind the new ones. The second half of each file gets direct writes.
 #define CAF_SUITE wal_segment
 #include <caf/test/unit_test.hpp>
 
@@ -14,7 +14,7 @@ using namespace wal_test;
 namespace {
 
 constexpr std::size_t call_count = 200;
-const segment_wal_options small_files{true, std::size_t{64} << 10};
+const segment_wal_options small_files{true, std::size_t{64} << 10, std::size_t{32} << 10};
 using operation = watched_segments::operation;
 
 const scripted_calls& script() {
@@ -100,6 +100,7 @@ CAF_TEST(the log recovers from a crash before each operation of the file system)
     auto log = value_of(segment_log::open(path, small_files, disk));
     for (; acknowledged < call_count; ++acknowledged)
       value_of(script().make(acknowledged, *log));
+    CAF_CHECK(disk->direct_writes > call_count / 4);
   });
   CAF_MESSAGE(operations << " operations of the file system");
   CAF_CHECK(operations > 2 * call_count);

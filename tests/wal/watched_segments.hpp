@@ -29,6 +29,24 @@ public:
     return error == 0 ? segment_disk::open(path, is_new, file) : error;
   }
 
+  int direct_error = 0;               ///< Result of `open_direct`.
+  std::size_t direct_writes = 0;      ///< Number of writes to the files that it has opened.
+  std::vector<std::uint64_t> fetched; ///< Offsets of all fetches.
+
+  /// Succeeds on each file system, so that the tests always cover the blocks of direct writes.
+  int open_direct(const open_file& file, file_ptr& direct) override {
+    auto error = direct_error;
+    if (error == 0 && segment_disk::open_direct(file, direct) != 0)
+      error = segment_disk::open(file.path(), false, direct);
+    direct_ = direct;
+    return error;
+  }
+
+  int fetch(const open_file& file, std::uint64_t offset, std::size_t size) override {
+    fetched.push_back(offset);
+    return segment_disk::fetch(file, offset, size);
+  }
+
   int allocate(const open_file& file, std::uint64_t size) override {
     auto error = before(operation::allocate);
     return error == 0 ? segment_disk::allocate(file, size) : error;
@@ -36,6 +54,12 @@ public:
 
   int write(const open_file& file, std::span<iovec> parts, std::uint64_t offset) override {
     auto error = before(operation::write);
+    if (&file == direct_.lock().get()) {
+      ++direct_writes;
+      for (const auto& part : parts)
+        if ((offset | part.iov_len | reinterpret_cast<std::uintptr_t>(part.iov_base)) % direct_block_bytes != 0)
+          return EINVAL;
+    }
     return error == 0 ? segment_disk::write(file, parts, offset) : error;
   }
 
@@ -72,6 +96,8 @@ private:
   static std::string name_of(const std::string& path) {
     return std::filesystem::path{path}.filename().string();
   }
+
+  std::weak_ptr<open_file> direct_;
 };
 
 /// Returns the files with a random part of the sectors that were not synced. The others have their former content.

@@ -1,6 +1,7 @@
 #include "wal/segment/segment_disk.hpp"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,6 +10,22 @@
 #include <cstring>
 
 namespace kommander {
+
+namespace {
+
+/// Some file systems accept `O_DIRECT`, and then refuse or emulate the writes. Linux tells the difference since 6.1.
+bool supports_direct_writes([[maybe_unused]] const open_file& file) noexcept {
+#ifdef STATX_DIOALIGN
+  struct statx found {};
+  auto fits = [](std::size_t unit) { return unit != 0 && direct_block_bytes % unit == 0; };
+  return ::statx(file.descriptor(), "", AT_EMPTY_PATH, STATX_DIOALIGN, &found) == 0
+         && (found.stx_mask & STATX_DIOALIGN) != 0 && fits(found.stx_dio_offset_align) && fits(found.stx_dio_mem_align);
+#else
+  return false;
+#endif
+}
+
+} // namespace
 
 open_file::~open_file() {
   ::close(descriptor_);
@@ -19,6 +36,18 @@ int segment_disk::open(const std::string& path, bool is_new, file_ptr& file) {
   if (descriptor < 0)
     return errno;
   file = std::make_shared<open_file>(path, descriptor);
+  return 0;
+}
+
+int segment_disk::open_direct(const open_file& file, file_ptr& direct) {
+  if (!supports_direct_writes(file))
+    return EOPNOTSUPP;
+  // Not by its path, where another file may be by now.
+  auto name = "/proc/thread-self/fd/" + std::to_string(file.descriptor());
+  auto descriptor = ::open(name.c_str(), O_WRONLY | O_CLOEXEC | O_DIRECT);
+  if (descriptor < 0)
+    return errno;
+  direct = std::make_shared<open_file>(file.path(), descriptor);
   return 0;
 }
 
@@ -79,6 +108,10 @@ int segment_disk::read(const open_file& file, std::uint64_t offset, std::size_t 
   return 0;
 }
 
+int segment_disk::fetch(const open_file& file, std::uint64_t offset, std::size_t size) {
+  return ::posix_fadvise(file.descriptor(), static_cast<off_t>(offset), static_cast<off_t>(size), POSIX_FADV_WILLNEED);
+}
+
 int segment_disk::rename(const std::string& from, const std::string& to) {
   return std::rename(from.c_str(), to.c_str()) == 0 ? 0 : errno;
 }
@@ -110,11 +143,14 @@ std::uint64_t end_of_data(const open_file& file) noexcept {
 result<std::string_view> file_window::view(std::uint64_t offset, std::size_t size) {
   if (offset < begin_ || offset + size > begin_ + content_.size()) {
     auto step = std::clamp(2 * content_.size(), step_min, step_max);
-    if (auto error = disk_.read(*file_, offset, std::max(size, step), content_); error != 0) {
+    auto end = begin_ + content_.size();
+    auto gap =
+      offset > end && offset - end < content_.size() ? offset - end : 0; // a jump would end the system's read-ahead
+    if (auto error = disk_.read(*file_, offset - gap, std::max<std::size_t>(gap + size, step), content_); error != 0) {
       content_.clear();
       return disk_failure(file_->path(), "read", error);
     }
-    begin_ = offset;
+    begin_ = offset - gap;
   }
   auto from = static_cast<std::size_t>(offset - begin_);
   return std::string_view{content_}.substr(std::min(from, content_.size()), size);

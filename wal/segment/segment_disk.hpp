@@ -39,6 +39,9 @@ private:
 
 using file_ptr = std::shared_ptr<open_file>;
 
+/// Positions, sizes and addresses of direct writes are multiples of this size.
+inline constexpr std::size_t direct_block_bytes = 4096;
+
 /// Each function returns 0 or the `errno` of its failure.
 class segment_disk {
 public:
@@ -46,6 +49,9 @@ public:
 
   /// Opens a file for reads and writes. `is_new`: creates it; it must not exist.
   virtual int open(const std::string& path, bool is_new, file_ptr& file);
+
+  /// Opens `file` again, for writes without the page cache. Fails unless the file system reports that it supports them.
+  virtual int open_direct(const open_file& file, file_ptr& direct);
 
   /// Reserves space, so that writes below `size` cannot fail for lack of it.
   virtual int allocate(const open_file& file, std::uint64_t size);
@@ -58,6 +64,9 @@ public:
 
   /// Reads up to `size` bytes. `into` is shorter if the file ends.
   virtual int read(const open_file& file, std::uint64_t offset, std::size_t size, std::string& into);
+
+  /// Asks the system to load a part of the file into the page cache, and does not wait.
+  virtual int fetch(const open_file& file, std::uint64_t offset, std::size_t size);
 
   virtual int rename(const std::string& from, const std::string& to);
   virtual int remove(const std::string& path);

@@ -20,6 +20,7 @@ struct segment {
   std::uint64_t size = 0;    ///< Size of the file.
   std::uint64_t end = 0;     ///< End of the last batch.
   std::uint64_t written = 0; ///< Bytes that have been written since the file exists. A sync of new ones takes longer.
+  std::vector<bool> was_fetched; ///< Parts of the file that reads have fetched. Needs the lock of the store.
 };
 
 using segment_ptr = std::shared_ptr<segment>;

@@ -17,6 +17,9 @@ constexpr std::uint64_t listed_bytes_max = std::uint64_t{8} << 20;
 constexpr std::uint64_t read_bytes_max = std::uint64_t{256} << 10;
 constexpr std::uint64_t skipped_bytes_max = 4096;
 
+/// Size of the parts of a file that a read loads into the page cache.
+constexpr std::size_t fetched_bytes = std::size_t{256} << 10;
+
 using found_record = segment_index::found_record;
 
 /// Returns the end of the records from `first` on that one read returns.
@@ -94,6 +97,20 @@ result<bool> segment_store::take_records(const segment& in, partition_id partiti
   return true;
 }
 
+/// Direct writes leave nothing in the page cache. The scattered records of a partition would cost one access to the disk
+/// each, and a node that catches up also needs those of the other partitions between them.
+void segment_store::fetch_around(segment& in, std::uint32_t offset) {
+  auto part = offset / fetched_bytes;
+  {
+    std::lock_guard guard{mutex_};
+    in.was_fetched.resize(std::max(in.was_fetched.size(), part + 1));
+    if (in.was_fetched[part])
+      return;
+    in.was_fetched[part] = true;
+  }
+  disk_->fetch(*in.file, part * fetched_bytes, fetched_bytes); // the read reports a failure
+}
+
 result<done> segment_store::scan(const wal_keys::range& keys, const take_record& take, std::size_t bytes_wanted) {
   auto range = typed(keys);
   // A record is smaller than twice the weight of its entry, so one look-up serves a read.
@@ -112,8 +129,10 @@ result<done> segment_store::scan(const wal_keys::range& keys, const take_record&
       return done{};
     for (std::size_t first = 0, end = 0; first < records.size(); first = end) {
       end = read_together(records, first);
-      auto taken = take_records(*segments[records[first].place.generation], range.partition,
-                                std::span{records}.subspan(first, end - first), take);
+      auto& in = *segments[records[first].place.generation];
+      if (end - first < records.size())
+        fetch_around(in, records[first].place.offset);
+      auto taken = take_records(in, range.partition, std::span{records}.subspan(first, end - first), take);
       if (!taken)
         return taken.error();
       if (!*taken)

@@ -133,9 +133,13 @@ result<done> segment_store::write(segment_batch& batch, std::string head, std::u
   auto ahead = size <= small_batch_bytes ? zeros_ahead : 0;
   auto written = end <= active_->written ? active_->written : std::min(active_->size, end + ahead);
   auto unused = size - head.size() - batch.directory.size() - batch.records.size();
-  iovec rest{zeros.data(), unused + (written > active_->written ? written - end : 0)};
+  auto extra = written > active_->written ? written - end : 0;
+  if (end > options_.cached_bytes_max && std::exchange(may_open_direct_, false))
+    direct_.open(*active_);
+  iovec rest{zeros.data(), unused + (direct_.is_open() ? 0 : extra)};
   std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};
-  if (auto error = disk_->write(*active_->file, parts, active_->end); error != 0)
+  if (auto error = direct_.is_open() ? direct_.append(parts, extra) : disk_->write(*active_->file, parts, active_->end);
+      error != 0)
     return failed(*active_->file, "written", error);
   auto begun = std::chrono::steady_clock::now();
   if (auto error = options_.sync_writes ? disk_->sync(*active_->file) : 0; error != 0)
@@ -171,8 +175,11 @@ result<done> segment_store::start_segment(std::uint64_t batch_size) {
   if (auto error = options_.sync_writes ? disk_->sync(*next.file) : 0; error != 0)
     return failed(*next.file, "synced", error);
   active_ = *file;
+  direct_.close();
+  may_open_direct_ = options_.sync_writes;
   {
     std::lock_guard guard{mutex_};
+    active_->was_fetched.clear();
     segments_.push_back(active_);
   }
   remove_spare_files();

@@ -16,6 +16,7 @@
 
 #include "kommander/wal.hpp"
 #include "wal/disk_log.hpp"
+#include "wal/segment/direct_appender.hpp"
 #include "wal/segment/segment_files.hpp"
 
 namespace kommander {
@@ -94,6 +95,7 @@ private:
 
   /// Returns the segment of a place. Call it under the lock.
   [[nodiscard]] const segment_ptr& segment_of(const record_place& place) const;
+  void fetch_around(segment& in, std::uint32_t offset);
   result<bool> take_records(const segment& in, partition_id partition,
                             std::span<const segment_index::found_record> records, const take_record& take);
 
@@ -103,7 +105,9 @@ private:
   const std::shared_ptr<segment_disk> disk_;
   file_ptr directory_;
   std::atomic<duration> sync_time_{};
-  segment_ptr active_; ///< Segment for the next batch. Null: the next batch begins a new one.
+  segment_ptr active_;             ///< Segment for the next batch. Null: the next batch begins a new one.
+  direct_appender direct_{*disk_}; ///< If it is open, it takes all further batches of that segment.
+  bool may_open_direct_ = false;   ///< True until the one attempt for that segment.
   std::vector<segment_ptr> unused_;
   std::uint64_t next_sequence_ = 1;
   std::uint64_t next_file_ = 1;

@@ -1,0 +1,117 @@
+// Writes of the segment log without the page cache, and the reads after them.
+#define CAF_SUITE wal_segment
+#include <caf/test/unit_test.hpp>
+
+#include <atomic>
+#include <thread>
+
+#include "tests/wal/watched_segments.hpp"
+
+using namespace wal_test;
+
+namespace {
+
+constexpr std::size_t mebibyte = std::size_t{1} << 20;
+const segment_wal_options always_direct{true, 8 * mebibyte, 0};
+
+/// Writes one entry of each size, and checks them before and after a restart. Returns the number of direct writes.
+std::size_t direct_writes_of(const std::vector<std::size_t>& sizes, const segment_wal_options& options, int error = 0) {
+  quiet logs;
+  temporary_directory directory;
+  auto disk = std::make_shared<watched_segments>();
+  disk->direct_error = error;
+  auto log = value_of(segment_log::open(directory / "log", options, disk));
+  std::vector<entry> all;
+  for (auto size : sizes) {
+    all.push_back(make_entry(all.size() + 1, 1, size));
+    write(*log, append(1, all.size(), all.size(), 1, size));
+    CAF_CHECK(holds(*log, 1, all)); // puts the last block into the page cache before the next write changes it
+  }
+  log.reset();
+  CAF_CHECK(holds(*open(segment_wal(directory / "log", options)), 1, all));
+  return disk->direct_writes;
+}
+
+} // namespace
+
+CAF_TEST(direct writes give the same file for each end in a block and in the buffer) {
+  temporary_directory directory;
+  watched_segments disk;
+  direct_appender appender{disk};
+  constexpr auto full = direct_appender::buffer_bytes;
+  std::string source(2 * full + 8, '\0');
+  std::ranges::generate(source, std::minstd_rand{});
+  for (auto size : std::vector<std::size_t>{8, 4088, 4096, 4104, full - 8, full, full + 8, 2 * full})
+    for (std::size_t zeros : {0, 5000}) {
+      segment target;
+      target.size = 3 * full;
+      CAF_REQUIRE_EQUAL(disk.open(directory / "file", true, target.file), 0);
+      appender.open(target);
+      CAF_REQUIRE(appender.is_open());
+      for (iovec part : {iovec{source.data(), size}, iovec{source.data() + size, 8}})
+        CAF_REQUIRE_EQUAL(appender.append({&part, 1}, zeros), 0);
+      auto expected = source.substr(0, size + 8);
+      expected.resize((size + 8 + zeros + 4095) / 4096 * 4096);
+      CAF_CHECK(file_content(directory / "file") == expected);
+      disk.remove(directory / "file");
+    }
+}
+
+CAF_TEST(direct writes begin behind the cached part of each file) {
+  CAF_CHECK_EQUAL(direct_writes_of({100, 100}, {true, mebibyte}), 0u);
+  CAF_CHECK_EQUAL(direct_writes_of({100, 70'000, 100, 100}, {true, mebibyte}), 3u);
+  CAF_CHECK_EQUAL(direct_writes_of({mebibyte - 1000, 2000, 100, 70'000}, {true, mebibyte}), 2u);
+}
+
+CAF_TEST(the log uses the page cache where direct writes are impossible or unwanted) {
+  const std::vector<std::size_t> sizes{70'000, 100};
+  CAF_CHECK_EQUAL(direct_writes_of(sizes, {true, mebibyte}, EOPNOTSUPP), 0u);
+  CAF_CHECK_EQUAL(direct_writes_of(sizes, {true, mebibyte}, EMFILE), 0u);
+  CAF_CHECK_EQUAL(direct_writes_of(sizes, {true, mebibyte + 8}), 0u);
+  CAF_CHECK_EQUAL(direct_writes_of(sizes, {true, mebibyte, SIZE_MAX}), 0u);
+  CAF_CHECK_EQUAL(direct_writes_of(sizes, {false, mebibyte}), 0u);
+}
+
+CAF_TEST(direct writes do not reach a copy that has taken the path of the log) {
+  temporary_directory directory;
+  auto log = open(segment_wal(directory / "log", {true, mebibyte}));
+  auto files = image_of(directory / "log");
+  std::filesystem::rename(directory / "log", directory / "moved");
+  restore(directory / "log", files);
+  write(*log, append(1, 1, 1, 1, 70'000));
+  CAF_CHECK(holds(*log, 1, make_entries(1, 1, 1, 70'000)));
+  CAF_CHECK(image_of(directory / "log") == files);
+}
+
+CAF_TEST(a reader beside direct writes finds each written entry) {
+  temporary_directory directory;
+  auto log = open(segment_wal(directory / "log", always_direct));
+  write(*log, append(1, 1, 1, 1, 700));
+  std::atomic<std::uint64_t> last{1};
+  auto is_right = true;
+  std::jthread reader{[&](const std::stop_token& stop) {
+    while (is_right && !stop.stop_requested()) {
+      log_index index{last.load()};
+      auto found = log->read(partition_id{1}, index, index, 0);
+      is_right = found && found->front() == make_entry(index.value(), 1, 700);
+    }
+  }};
+  for (; last < 1000; ++last)
+    write(*log, append(1, last + 1, last + 1, 1, 700));
+  reader = {};
+  CAF_CHECK(is_right);
+  CAF_CHECK(holds(*log, 1, make_entries(1, 1000, 1, 700)));
+}
+
+CAF_TEST(reads of scattered records fetch each part of the file once) {
+  temporary_directory directory{true};
+  auto disk = std::make_shared<watched_segments>();
+  auto log = value_of(segment_log::open(directory / "log", {true, mebibyte}, disk));
+  for (std::uint64_t i = 1; i <= 20; ++i)
+    write(*log, append(1, i, i, 1, 10'000), append(2, i, i, 1, 10'000));
+  value_of(log->read(partition_id{1}, log_index{3}, log_index{3}, 0));
+  CAF_CHECK(disk->fetched.empty());
+  for (std::uint64_t partition : {1, 2})
+    CAF_CHECK(holds(*log, partition, make_entries(1, 20, 1, 10'000)));
+  CAF_CHECK((disk->fetched == std::vector<std::uint64_t>{0, mebibyte / 4}));
+}

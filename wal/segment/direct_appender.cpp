@@ -1,0 +1,86 @@
+#include "wal/segment/direct_appender.hpp"
+
+#include <sys/mman.h>
+
+#include <algorithm>
+#include <cstring>
+#include <memory>
+#include <utility>
+
+namespace kommander {
+
+namespace {
+
+/// Has room for an aligned buffer. The rest is never used, so it takes no memory.
+constexpr std::size_t mapping_bytes = 2 * direct_appender::buffer_bytes;
+
+} // namespace
+
+direct_appender::~direct_appender() {
+  if (mapping_ != nullptr)
+    ::munmap(mapping_, mapping_bytes);
+}
+
+void direct_appender::open(const segment& target) {
+  file_ptr file;
+  if (target.size % direct_block_bytes != 0 || disk_.open_direct(*target.file, file) != 0 || !map_buffer())
+    return;
+  auto rest = static_cast<std::size_t>(target.end % direct_block_bytes);
+  offset_ = target.end - rest;
+  if (disk_.read(*target.file, offset_, rest, last_block_) == 0 && last_block_.size() == rest)
+    file_ = std::move(file);
+}
+
+bool direct_appender::map_buffer() noexcept {
+  if (mapping_ != nullptr)
+    return true;
+  auto size = mapping_bytes;
+  auto* memory = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (memory == MAP_FAILED)
+    return false;
+  mapping_ = memory;
+  buffer_ = static_cast<char*>(std::align(buffer_bytes, buffer_bytes, memory, size));
+  ::madvise(buffer_, buffer_bytes, MADV_HUGEPAGE); // small pages are only slower
+  return true;
+}
+
+int direct_appender::append(std::span<const iovec> parts, std::size_t zeros) {
+  filled_ = last_block_.copy(buffer_, last_block_.size());
+  for (const auto& part : parts)
+    if (auto error = put(static_cast<const char*>(part.iov_base), part.iov_len); error != 0)
+      return error;
+  auto rest = filled_ % direct_block_bytes;
+  last_block_.assign(buffer_ + filled_ - rest, rest);
+  auto next_offset = offset_ + filled_ - rest;
+  auto blocks = (rest + zeros + direct_block_bytes - 1) / direct_block_bytes;
+  auto error = put(nullptr, blocks * direct_block_bytes - rest);
+  if (error == 0)
+    error = flush();
+  offset_ = next_offset;
+  return error;
+}
+
+/// Adds `content` to the buffer, and writes the buffer if it overflows. Null: adds zeros.
+int direct_appender::put(const char* content, std::size_t size) {
+  for (std::size_t taken = 0; taken < size;) {
+    if (auto error = filled_ == buffer_bytes ? flush() : 0; error != 0)
+      return error;
+    auto step = std::min(size - taken, buffer_bytes - filled_);
+    if (content != nullptr)
+      std::memcpy(buffer_ + filled_, content + taken, step);
+    else
+      std::memset(buffer_ + filled_, 0, step);
+    filled_ += step;
+    taken += step;
+  }
+  return 0;
+}
+
+int direct_appender::flush() {
+  iovec all{buffer_, filled_};
+  auto error = disk_.write(*file_, {&all, 1}, offset_);
+  offset_ += std::exchange(filled_, 0);
+  return error;
+}
+
+} // namespace kommander
