@@ -1,6 +1,7 @@
 #include "wal/directory.hpp"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -63,8 +64,11 @@ std::string_view adapter_in(const std::string& path) {
 
 bool may_hold_log(const std::string& path) {
   std::error_code error;
-  return !adapter_in(path).empty() || std::filesystem::exists(path + "/LOCK", error) || error
-         || std::filesystem::is_regular_file(path, error); // the adapter explains that mistake
+  for (std::filesystem::directory_iterator file{path, error}; !error && file != end(file); file.increment(error))
+    for (const auto* pattern : {"segment-*log", "shard-*.sqlite*", "MANIFEST-*", "*.sst", "0*[0-9].log"})
+      if (::fnmatch(pattern, file->path().filename().c_str(), 0) == 0)
+        return true;
+  return error ? error != std::errc::no_such_file_or_directory : !adapter_in(path).empty();
 }
 
 result<done> refuse_other_log(const std::string& path, std::string_view adapter) {

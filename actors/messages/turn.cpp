@@ -1,5 +1,7 @@
 #include "kommander/detail/turn.hpp"
 
+#include <algorithm>
+
 namespace kommander::detail {
 
 namespace {
@@ -44,7 +46,7 @@ bool turn::serves(caf::actor_system& system) const noexcept {
 }
 
 void turn::take_job(caf::resumable* job) {
-  if (end_ < jobs_max)
+  if (end_ < jobs_max + std::min(next_, later_jobs_max))
     jobs_[end_++] = job;
   else
     cafx::schedule(*scheduler_, job);

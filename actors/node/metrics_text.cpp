@@ -23,7 +23,8 @@ constexpr metric_info metrics[] = {
   {"kommander_wal_write_seconds", "histogram",
    "Time of one group write to the log with its sync. High: the disk is too slow or too busy."},
   {"kommander_wal_sync_seconds_total", "counter",
-   "Time in the syncs alone; 0 with RocksDB and SQLite. Divided by the group writes: the latency of a sync. High: give "
+   "Time in syncs and direct writes; 0 with RocksDB and SQLite. Divided by the group writes: the latency of a sync. "
+   "High: give "
    "the log a disk of its own."},
   {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
   {"kommander_wal_partition_writes_total", "counter",

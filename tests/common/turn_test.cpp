@@ -100,6 +100,19 @@ CAF_TEST(the rest of a large round goes to the scheduler) {
   CAF_CHECK_EQUAL(seen.size(), all.size());
 }
 
+CAF_TEST(a full turn also runs the actor that collects its output) {
+  auto collector = idle_relay();
+  std::vector<caf::actor> all(turn::jobs_max);
+  std::ranges::generate(all, [&] { return idle_relay(collector); });
+  {
+    turn woken{system};
+    for (const auto& each : all)
+      caf::anon_send(each, 1);
+  }
+  CAF_CHECK_EQUAL(seen.size(), 2 * all.size());
+  scheduler.settle();
+}
+
 CAF_TEST(the scheduler continues with a busy actor in order) {
   auto busy = idle_relay();
   {

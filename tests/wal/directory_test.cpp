@@ -181,3 +181,16 @@ CAF_TEST(a log without syncs logs a warning when it is opened) {
   log.reset();
   CAF_CHECK(holds(*open(rocksdb_wal(parent / "log")), 1, make_entries(1, 3, 1)));
 }
+
+CAF_TEST(the remains of a log count as a log but other files do not ) {
+  temporary_directory directory{true};
+  CAF_CHECK(!may_hold_log(directory / "missing"));
+  restore(directory / "other", {{"server.log", "text"}});
+  CAF_CHECK(!may_hold_log(directory / "other"));
+  CAF_CHECK(may_hold_log(directory / "other/server.log")); // the adapter explains that mistake
+  for (const auto* name :
+       {"segment-log", "segment-7.log", "shard-2.sqlite-wal", "CURRENT", "000012.sst", "000004.log"}) {
+    restore(directory / name, {{name, "content"}});
+    CAF_CHECK(may_hold_log(directory / name));
+  }
+}

@@ -115,3 +115,32 @@ CAF_TEST(reads of scattered records fetch each part of the file once) {
     CAF_CHECK(holds(*log, partition, make_entries(1, 20, 1, 10'000)));
   CAF_CHECK((disk->fetched == std::vector<std::uint64_t>{0, mebibyte / 4}));
 }
+
+CAF_TEST(cleaning reads only the parts of a segment with valid records) {
+  quiet logs;
+  temporary_directory directory{true};
+  auto disk = std::make_shared<watched_segments>();
+  const segment_wal_options options{true, 2 * mebibyte};
+  auto log = value_of(segment_log::open(directory / "log", options, disk));
+  std::uint64_t last = 0;
+  auto write_and_drop = [&](std::size_t count) {
+    for (std::size_t i = 0; i < count; ++i)
+      write(*log, append(2, i + 1, i + 1, 1, 100'000));
+    write(*log, append(3, last + 1, last + 1, 1, 70'000), append(1, last + 1, last + 1, 1, 100)); // in two parts
+    ++last;
+    value_of(log->drop(partition_id{2}));
+  };
+  for (std::size_t count : {8, 9, 5})
+    write_and_drop(count);
+  value_of(log->drop(partition_id{3}));
+  log.reset();
+  log = value_of(segment_log::open(directory / "log", options, disk));
+  disk->read_bytes = 0;
+  for (auto i = 0; i < 4; ++i)
+    value_of(log->set_metadata("each write", "cleans"));
+  CAF_CHECK(disk->read_bytes < mebibyte / 2);
+  write(*log, append(2, 1, 1, 1, mebibyte)); // begins a segment in the first file
+  log.reset();
+  CAF_CHECK(segment_format::decode_header(file_content(directory / "log/segment-1.log"))->generation > 1);
+  CAF_CHECK(holds(*open(segment_wal(directory / "log", options)), 1, make_entries(1, 3, 1, 100)));
+}

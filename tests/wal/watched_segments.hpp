@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <functional>
 #include <random>
@@ -29,9 +30,10 @@ public:
     return error == 0 ? segment_disk::open(path, is_new, file) : error;
   }
 
-  int direct_error = 0;               ///< Result of `open_direct`.
-  std::size_t direct_writes = 0;      ///< Number of writes to the files that it has opened.
-  std::vector<std::uint64_t> fetched; ///< Offsets of all fetches.
+  std::atomic<std::size_t> read_bytes{0}; ///< Sum of all reads.
+  int direct_error = 0;                   ///< Result of `open_direct`.
+  std::size_t direct_writes = 0;          ///< Number of writes to the files that it has opened.
+  std::vector<std::uint64_t> fetched;     ///< Offsets of all fetches.
 
   /// Succeeds on each file system, so that the tests always cover the blocks of direct writes.
   int open_direct(const open_file& file, file_ptr& direct) override {
@@ -74,6 +76,7 @@ public:
 
   int read(const open_file& file, std::uint64_t offset, std::size_t size, std::string& into) override {
     auto error = before(operation::read);
+    read_bytes += size;
     return error == 0 ? segment_disk::read(file, offset, size, into) : error;
   }
 

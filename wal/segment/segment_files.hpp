@@ -1,6 +1,7 @@
 /// Segment files on disk, and the state that they contain when a log is opened.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -20,7 +21,8 @@ struct segment {
   std::uint64_t size = 0;    ///< Size of the file.
   std::uint64_t end = 0;     ///< End of the last batch.
   std::uint64_t written = 0; ///< Bytes that have been written since the file exists. A sync of new ones takes longer.
-  std::vector<bool> was_fetched; ///< Parts of the file that reads have fetched. Needs the lock of the store.
+  /// For each part of the file, the time until which reads do not fetch it again. Needs the lock of the store.
+  std::vector<std::chrono::steady_clock::time_point> fetched_until;
 };
 
 using segment_ptr = std::shared_ptr<segment>;

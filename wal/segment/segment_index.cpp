@@ -37,6 +37,7 @@ record_range typed(const wal_keys::range& keys) {
 // -- changes --------------------------------------------------------------------------------------------------------
 
 bool segment_index::apply(std::string_view directory, std::uint32_t number, std::uint64_t offset) {
+  batch_at_ = static_cast<std::uint32_t>(offset - directory.size() - segment_format::head_bytes);
   segment_format::directory_reader reader{directory};
   for (change next; reader.next(next); offset += next.size)
     apply(next, {number, static_cast<std::uint32_t>(offset), next.size});
@@ -75,17 +76,24 @@ void segment_index::apply(const change& next, record_place place) {
 }
 
 void segment_index::put(record_place& old, record_place next) {
-  auto count = [this](const record_place& place, auto change_sum) {
-    if (!place)
-      return;
-    auto& sum = live_[place.generation];
-    sum = change_sum(sum, std::uint64_t{place.size});
-    live_sum_ = change_sum(live_sum_, std::uint64_t{place.size});
-    if (sum == 0)
-      live_.erase(live_.find(place.generation));
-  };
-  count(next, std::plus<>{});
-  count(old, std::minus<>{});
+  if (next) {
+    auto& in = live_[next.generation];
+    auto part = next.offset / part_bytes;
+    if (part >= in.parts.size())
+      in.parts.resize(part + 1);
+    if (in.parts[part].records++ == 0)
+      in.parts[part].first_batch = batch_at_;
+    in.bytes += next.size;
+    live_sum_ += next.size;
+  }
+  if (old) {
+    auto in = live_.find(old.generation);
+    --in->second.parts[old.offset / part_bytes].records;
+    in->second.bytes -= old.size;
+    live_sum_ -= old.size;
+    if (in->second.bytes == 0)
+      live_.erase(in);
+  }
   old = next;
 }
 
@@ -216,7 +224,15 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
 
 std::uint64_t segment_index::live_bytes(std::uint64_t number) const {
   auto found = live_.find(number);
-  return found == live_.end() ? 0 : found->second;
+  return found == live_.end() ? 0 : found->second.bytes;
+}
+
+std::uint64_t segment_index::next_live_batch(std::uint64_t number, std::uint64_t from) const {
+  if (auto found = live_.find(number); found != live_.end())
+    for (auto part = from / part_bytes; part < found->second.parts.size(); ++part)
+      if (const auto& live = found->second.parts[part]; live.records > 0)
+        return std::max<std::uint64_t>(from, live.first_batch);
+  return UINT64_MAX;
 }
 
 } // namespace kommander

@@ -66,8 +66,25 @@ public:
     return live_sum_;
   }
 
+  /// Returns the position of a batch in a segment, such that the batches from `from` to before it have no valid records.
+  /// `from` is the position of a batch. `UINT64_MAX`: no later batch has any.
+  [[nodiscard]] std::uint64_t next_live_batch(std::uint64_t number, std::uint64_t from) const;
+
 private:
   using action = segment_format::action;
+
+  static constexpr std::uint32_t part_bytes = 64 << 10;
+
+  /// Valid records that begin in one part of a segment.
+  struct live_part {
+    std::uint32_t records = 0;
+    std::uint32_t first_batch = 0; ///< No batch with such a record begins before this position.
+  };
+
+  struct live_segment {
+    std::uint64_t bytes = 0;
+    std::vector<live_part> parts;
+  };
 
   struct partition_records {
     record_place state;
@@ -89,8 +106,9 @@ private:
 
   sorted_map<partition_id, std::unique_ptr<partition_records>> partitions_;
   std::map<std::string, record_place, std::less<>> values_;
-  sorted_map<std::uint64_t, std::uint64_t> live_; ///< Size of the valid records by generation.
+  sorted_map<std::uint64_t, live_segment> live_; ///< Valid records by generation.
   std::uint64_t live_sum_ = 0;
+  std::uint32_t batch_at_ = 0; ///< Position of the batch that is being applied.
 };
 
 } // namespace kommander

@@ -20,6 +20,9 @@ constexpr std::uint64_t skipped_bytes_max = 4096;
 /// Size of the parts of a file that a read loads into the page cache.
 constexpr std::size_t fetched_bytes = std::size_t{256} << 10;
 
+/// Time after which such a part may have left the cache.
+constexpr std::chrono::minutes fetch_interval{1};
+
 using found_record = segment_index::found_record;
 
 /// Returns the end of the records from `first` on that one read returns.
@@ -100,13 +103,14 @@ result<bool> segment_store::take_records(const segment& in, partition_id partiti
 /// Direct writes leave nothing in the page cache. The scattered records of a partition would cost one access to the disk
 /// each, and a node that catches up also needs those of the other partitions between them.
 void segment_store::fetch_around(segment& in, std::uint32_t offset) {
+  auto now = std::chrono::steady_clock::now();
   auto part = offset / fetched_bytes;
   {
     std::lock_guard guard{mutex_};
-    in.was_fetched.resize(std::max(in.was_fetched.size(), part + 1));
-    if (in.was_fetched[part])
+    in.fetched_until.resize(std::max(in.fetched_until.size(), part + 1));
+    if (now < in.fetched_until[part])
       return;
-    in.was_fetched[part] = true;
+    in.fetched_until[part] = now + fetch_interval;
   }
   disk_->fetch(*in.file, part * fetched_bytes, fetched_bytes); // the read reports a failure
 }

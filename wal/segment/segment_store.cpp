@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <optional>
 #include <thread>
 
 #include "actors/common/log.hpp"
@@ -138,10 +139,12 @@ result<done> segment_store::write(segment_batch& batch, std::string head, std::u
     direct_.open(*active_);
   iovec rest{zeros.data(), unused + (direct_.is_open() ? 0 : extra)};
   std::array<iovec, 4> parts{part_of(head), part_of(batch.directory), part_of(batch.records), rest};
+  auto begun = std::chrono::steady_clock::now();
   if (auto error = direct_.is_open() ? direct_.append(parts, extra) : disk_->write(*active_->file, parts, active_->end);
       error != 0)
     return failed(*active_->file, "written", error);
-  auto begun = std::chrono::steady_clock::now();
+  if (!direct_.is_open()) // a direct write waits for the disk, so it counts as a part of the sync
+    begun = std::chrono::steady_clock::now();
   if (auto error = options_.sync_writes ? disk_->sync(*active_->file) : 0; error != 0)
     return failed(*active_->file, "synced", error);
   sync_time_ = sync_time() + std::chrono::ceil<duration>(std::chrono::steady_clock::now() - begun);
@@ -179,7 +182,7 @@ result<done> segment_store::start_segment(std::uint64_t batch_size) {
   may_open_direct_ = options_.sync_writes;
   {
     std::lock_guard guard{mutex_};
-    active_->was_fetched.clear();
+    active_->fetched_until.clear();
     segments_.push_back(active_);
   }
   remove_spare_files();
@@ -277,12 +280,17 @@ void segment_store::add_old_records(segment_batch& batch) {
     cleaned_up_to_ = header_bytes;
   }
   auto copied_max = copied_bytes_min + 2 * batch.records.size();
-  auto read_end = cleaned_up_to_ + read_bytes_min + 4 * batch.records.size();
+  auto read_max = read_bytes_min + 4 * batch.records.size();
   segment_batch copies;
-  file_window window{*disk_, oldest.file};
-  while (cleaned_up_to_ < std::min(oldest.end, read_end) && copies.records.size() < copied_max)
-    if (!copy_batch(window, oldest, copies))
+  std::optional<file_window> window;
+  for (std::uint64_t scanned = 0; scanned < read_max && copies.records.size() < copied_max;) {
+    auto next = std::min(oldest.end, index_.next_live_batch(cleaned_generation_, cleaned_up_to_));
+    if (std::exchange(cleaned_up_to_, next) != next || !window)
+      window.emplace(*disk_, oldest.file); // begins with small reads
+    if (next == oldest.end || !copy_batch(*window, oldest, copies))
       break;
+    scanned += cleaned_up_to_ - next;
+  }
   auto size = copies.directory.size() + copies.records.size() + batch.directory.size() + batch.records.size();
   if (copies.directory.empty() || size > segment_format::batch_bytes_max)
     return;

@@ -15,8 +15,11 @@ namespace kommander::detail {
 /// hold no lock then. Within another turn, it has no effect.
 class turn final : public cafx::job_sink {
 public:
-  /// Maximum number of actors that one turn runs. The scheduler runs the others.
+  /// Maximum number of actors that wait in a turn. The scheduler runs the others.
   static constexpr std::size_t jobs_max = 128;
+
+  /// Further places, which open as the first actors run. The links and collectors of a full round need them.
+  static constexpr std::size_t later_jobs_max = 16;
 
   explicit turn(caf::actor_system& system) noexcept;
   turn(const turn&) = delete;
@@ -45,7 +48,7 @@ private:
   void take_job(caf::resumable* job) override;
 
   cafx::execution_context* scheduler_;
-  std::array<caf::resumable*, jobs_max> jobs_;
+  std::array<caf::resumable*, jobs_max + later_jobs_max> jobs_;
   std::size_t next_ = 0; ///< Position of the first job that has not run.
   std::size_t end_ = 0;
   deferred_jobs deferred_;
