@@ -2,6 +2,9 @@
 #define CAF_SUITE wal_segment
 #include <caf/test/unit_test.hpp>
 
+#include <fcntl.h>
+#include <sys/stat.h>
+
 #include <atomic>
 #include <thread>
 
@@ -56,6 +59,22 @@ CAF_TEST(direct writes give the same file for each end in a block and in the buf
       disk.remove(directory / "file");
     }
 }
+
+#ifdef STATX_DIOALIGN
+CAF_TEST(the real disk bypasses the page cache exactly where the file system supports it) {
+  for (auto in_memory : {false, true}) {
+    temporary_directory directory{in_memory};
+    segment_disk disk;
+    file_ptr file, direct;
+    CAF_REQUIRE_EQUAL(disk.open(directory / "file", true, file), 0);
+    struct statx found {};
+    ::statx(AT_FDCWD, file->path().c_str(), 0, STATX_DIOALIGN, &found);
+    auto unit = std::max(found.stx_dio_offset_align, found.stx_dio_mem_align);
+    auto is_direct = disk.open_direct(*file, direct) == 0 && (::fcntl(direct->descriptor(), F_GETFL) & O_DIRECT) != 0;
+    CAF_CHECK_EQUAL(is_direct, unit != 0 && unit <= direct_block_bytes);
+  }
+}
+#endif
 
 CAF_TEST(direct writes begin behind the cached part of each file) {
   CAF_CHECK_EQUAL(direct_writes_of({100, 100}, {true, mebibyte}), 0u);
