@@ -80,6 +80,8 @@ int run_cases(bench_options options) {
       if (!cluster)
         return 1;
       auto got = run_load(*cluster->system, cluster->nodes.front(), plan, {});
+      if (!cluster->check_complete())
+        return 1;
       rates[name].push_back(static_cast<double>(got.committed) / got.seconds);
       cluster.reset();
       std::filesystem::remove_all(options.directory);

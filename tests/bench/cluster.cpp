@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <caf/io/all.hpp>
+#include <cstdio>
 
 namespace kommander::bench {
 
@@ -21,6 +22,15 @@ std::vector<int> bench_cluster::processes() const {
   for (const auto& x : children)
     result.push_back(x.id());
   return result;
+}
+
+bool bench_cluster::check_complete() const {
+  for (auto process : processes())
+    if (resident_bytes(process) == 0) {
+      std::fprintf(stderr, "the node in process %d has ended during the measurement, so the run is invalid\n", process);
+      return false;
+    }
+  return true;
 }
 
 double bench_cluster::largest_resident_bytes() const {

@@ -28,6 +28,9 @@ struct bench_cluster {
 
   [[nodiscard]] std::vector<int> processes() const;
 
+  /// True if all nodes still run. Otherwise it prints an error, because two nodes are faster than three.
+  [[nodiscard]] bool check_complete() const;
+
   /// Returns the memory of the largest process.
   [[nodiscard]] double largest_resident_bytes() const;
 };

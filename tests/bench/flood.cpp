@@ -130,6 +130,8 @@ int run_flood(const bench_options& options) {
       load_plan plan{options.payloads.front(), in_flight, partitions, options.warm_up_seconds, options.seconds};
       measure_loaded(local, *cluster, plan);
     }
+    if (!cluster->check_complete())
+      return 1;
     cluster.reset();
     std::filesystem::remove_all(local.directory);
   }

@@ -44,7 +44,9 @@ void propose_next(load_actor::stateful_pointer<load_state> self) {
   auto& state = cafx::state(self);
   auto begun = clock::now();
   partition_id where{1 + state.next++ % state.plan.partitions};
-  self->request(state.node, caf::infinite, propose{where, "bench", std::vector<bytes>(state.plan.batch, state.payload)})
+  self
+    ->request(state.node, caf::infinite,
+              propose{where, state.plan.type, std::vector<bytes>(state.plan.batch, state.payload)})
     .then(
       [self, begun](const propose_result& x) {
         auto& st = cafx::state(self);

@@ -1,6 +1,7 @@
 /// Proposals in flight, and their results.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "kommander/kommander.hpp"
@@ -14,6 +15,7 @@ struct load_plan {
   double warm_up_seconds = 1;
   double seconds = 3;
   std::size_t batch = 1; ///< Number of payloads per proposal.
+  std::string type = "bench";
 };
 
 struct load_figures {

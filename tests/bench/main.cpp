@@ -71,8 +71,11 @@ int run_loads(const bench_options& options) {
         auto disk = options.with_disk_baseline ? measure_disk(local.directory, payload, 1) : disk_figures{};
         for (auto batch : options.batches) {
           for (auto in_flight : options.in_flight) {
-            load_plan plan{payload, in_flight, partitions, options.warm_up_seconds, options.seconds, batch};
+            load_plan plan{payload,         in_flight, partitions,  options.warm_up_seconds,
+                           options.seconds, batch,     options.type};
             auto got = run_load(*cluster->system, cluster->nodes.front(), plan, cluster->processes());
+            if (!cluster->check_complete())
+              return 1;
             print_load(options, plan, got, disk, *cluster);
           }
         }
@@ -116,6 +119,8 @@ int run_fairness(const bench_options& options) {
   for (std::uint32_t run = 0; run < options.runs; ++run) {
     auto alone = measure_quiet(*cluster->system, cluster->nodes.front(), plan, 0);
     auto beside = measure_quiet(*cluster->system, cluster->nodes.front(), plan, busy_in_flight);
+    if (!cluster->check_complete())
+      return 1;
     print_fairness("one turn", alone, beside);
     all_alone.insert(all_alone.end(), alone.begin(), alone.end());
     all_beside.insert(all_beside.end(), beside.begin(), beside.end());
@@ -179,6 +184,7 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--case", options.cases, "with cases: only these")->check(CLI::IsMember(case_names()));
   app.add_option("--baseline", options.baseline, "with cases: the output of an earlier run")->check(CLI::ExistingFile);
   app.add_option("--payload", options.payloads, "bytes of a payload")->check(CLI::PositiveNumber);
+  app.add_option("--type", options.type, "Type of the entries, in the modes processes and in-process");
   app.add_option("--batch", options.batches, "payloads of one proposal")->check(CLI::PositiveNumber);
   app.add_option("--in-flight", options.in_flight, "open proposals of all partitions together")
     ->check(CLI::PositiveNumber);

@@ -27,7 +27,8 @@ struct bench_options {
     /// Number of entries in a restored log, of entries that a dead follower lacks, or of keys in a split partition.
     1'000'000;
   std::uint32_t wal_writers = 1;
-  std::size_t threads = 1; ///< Threads of each node's scheduler.
+  std::string type = "bench"; ///< Type of all entries.
+  std::size_t threads = 1;    ///< Threads of each node's scheduler.
   bool with_disk_baseline = true;
   bool quiescence = true; ///< True if idle partitions become quiescent, with `idle`.
   bool secret = false;    ///< True if the nodes share a secret and sign their messages.
