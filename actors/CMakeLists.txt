@@ -3,7 +3,7 @@
 kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/encoding.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
-        common/setting_groups.cpp common/status.cpp common/types.cpp)
+        common/entry_type.cpp common/setting_groups.cpp common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(messages USES common
   ACTORS messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp messages/call.cpp messages/fields.cpp messages/messages.cpp

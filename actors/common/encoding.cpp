@@ -45,6 +45,14 @@ void byte_writer::put_varint(std::uint64_t x) {
   out_.append(std::string_view{buffer, write_varint(buffer, x)});
 }
 
+void byte_writer::put_varints(const std::array<std::uint64_t, 4>& numbers) {
+  char buffer[4 * varint_bytes_max];
+  auto* end = buffer;
+  for (auto number : numbers)
+    end = write_varint(end, number);
+  out_.append(std::string_view{buffer, end});
+}
+
 void byte_writer::put_fixed64(std::uint64_t x) {
   char buffer[8];
   out_.append(std::string_view{buffer, write_fixed64(buffer, x)});
@@ -67,7 +75,7 @@ void byte_writer::put(const entry& x) {
     end = write_varint(write_varint(end, x.origin.client.value()), x.origin.sequence);
   end = write_varint(end, x.type.size());
   if (x.type.size() <= short_type_max) {
-    end = std::ranges::copy(x.type, end).out;
+    end = std::ranges::copy(x.type.view(), end).out;
   } else {
     out_.append(std::string_view{head, end}).append(x.type);
     end = head;
@@ -138,7 +146,17 @@ entry byte_reader::get_entry() {
   return found;
 }
 
+void byte_reader::list(std::vector<entry>& entries) {
+  entry_type::pool types;
+  list(entries, SIZE_MAX, [&](entry& next) { get_entry(next, types, entries.capacity() - entries.size()); });
+}
+
 void byte_reader::get_entry(entry& into) {
+  entry_type::pool own;
+  get_entry(into, own, 0);
+}
+
+void byte_reader::get_entry(entry& into, entry_type::pool& types, std::size_t later_entries) {
   (*this)(into.index, into.term, into.time);
   auto flagged_kind = get_byte();
   into.kind = static_cast<entry_kind>(flagged_kind & ~has_origin);
@@ -151,8 +169,8 @@ void byte_reader::get_entry(entry& into) {
   auto type = get_view();
   into.payload = get_bytes();
   require(is_valid(into.kind) && type.size() <= 255);
-  if (ok_)
-    into.type = type;
+  if (ok_) // the later types probably have a similar size
+    types.assign(into.type, type, std::min(later_entries * (type.size() + 1), rest_.size()));
   else
     into = {};
 }

@@ -86,7 +86,11 @@ public:
   }
 
   void give_back(queue_cost cost) noexcept {
-    cost = from_->limited(cost);
+    give_back_sum(from_->limited(cost));
+  }
+
+  /// Gives several requests back at once. `cost`: the sum of their `limited` costs.
+  void give_back_sum(queue_cost cost) noexcept {
     entries_.fetch_sub(cost.entries);
     bytes_.fetch_sub(cost.bytes);
     from_->give_back(cost);
@@ -96,8 +100,8 @@ public:
   void hold(queue_cost cost) noexcept {
     if (cost == queue_cost{entries_.load(), bytes_.load()})
       return;
-    from_->take(cost);
-    from_->give_back({entries_.exchange(cost.entries), bytes_.exchange(cost.bytes)});
+    // If the share shrinks, the unsigned difference wraps around, so the addition subtracts.
+    from_->take({cost.entries - entries_.exchange(cost.entries), cost.bytes - bytes_.exchange(cost.bytes)});
   }
 
   void close() noexcept {

@@ -71,6 +71,12 @@ public:
 
   /// `item` must not be in this queue.
   void push_back(T&& item) {
+    emplace_back(std::move(item));
+  }
+
+  /// The same without a temporary item.
+  template <class... Arguments>
+  void emplace_back(Arguments&&... arguments) {
     if (size_ == capacity_)
       move_to_block(std::max(2 * capacity_, capacity_min));
     else if (capacity_ > kept_capacity_max)
@@ -78,7 +84,7 @@ public:
 #ifdef __SANITIZE_ADDRESS__
     __asan_unpoison_memory_region(place_of(size_), sizeof(T));
 #endif
-    std::construct_at(place_of(size_), std::move(item));
+    std::construct_at(place_of(size_), std::forward<Arguments>(arguments)...);
     ++size_;
   }
 

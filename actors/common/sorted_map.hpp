@@ -14,6 +14,8 @@ class sorted_map : std::vector<std::pair<Key, T>> {
   using items = std::vector<std::pair<Key, T>>;
 
 public:
+  using key_type = Key;
+  using mapped_type = T;
   using items::begin;
   using items::clear;
   using items::empty;

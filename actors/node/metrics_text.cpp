@@ -24,8 +24,7 @@ constexpr metric_info metrics[] = {
    "Time of one group write to the log with its sync. High: the disk is too slow or too busy."},
   {"kommander_wal_sync_seconds_total", "counter",
    "Time in syncs and direct writes; 0 with RocksDB and SQLite. Divided by the group writes: the latency of a sync. "
-   "High: give "
-   "the log a disk of its own."},
+   "High: give the log a disk of its own."},
   {"kommander_wal_group_writes_total", "counter", "Group writes to the log, each with one sync."},
   {"kommander_wal_partition_writes_total", "counter",
    "Writes of partitions in them. Divided by the group writes: the size of a group."},

@@ -29,6 +29,14 @@ replicated_state kept_state_of(const partition_parts& parts) {
   return replicated_state{{}, birth};
 }
 
+/// Asks the processor to load memory. The range may exceed its object, because a prefetch never faults.
+/// Without `always_inline`, GCC may remove the call, because it has no effect.
+[[gnu::always_inline]] inline void prefetch(const void* begin, std::size_t size) noexcept {
+  constexpr std::size_t cache_line_bytes = 64;
+  for (std::size_t offset = 0; offset < size; offset += cache_line_bytes)
+    __builtin_prefetch(reinterpret_cast<const void*>(reinterpret_cast<std::uintptr_t>(begin) + offset), 0, 2);
+}
+
 } // namespace
 
 partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
@@ -120,12 +128,21 @@ partition_impl::behavior_type partition_impl::make_behavior() {
   };
 }
 
-/// The other partitions have pushed this one out of the processor's cache. Loading its lines together is faster than one
-/// miss after the other.
+/// The other partitions have pushed this one out of the processor's cache. Loading the parts that each round uses together is
+/// faster than one miss after the other.
 caf::resumable::resume_result partition_impl::resume(cafx::execution_context* context, std::size_t messages_max) {
-  constexpr std::size_t cache_line_bytes = 64;
-  for (std::size_t offset = 0; offset < sizeof *this; offset += cache_line_bytes)
-    __builtin_prefetch(reinterpret_cast<const char*>(this) + offset, 0, 2);
+  constexpr std::size_t round_entries = 4;
+  constexpr std::size_t round_fields_bytes = 768; // about the fields from `batcher_` to `halt_`
+  prefetch(&core_, sizeof core_);
+  prefetch(&batcher_, round_fields_bytes);
+  prefetch(parts_.writes.get(), 1);
+  const auto& log = core_.log();
+  prefetch(log.terms().data(), 1);
+  if (const auto* recent = log.find(log.last() + 1 - round_entries)) // the places of the next round follow it
+    prefetch(recent, 2 * round_entries * sizeof(entry));
+  if (const auto* own = std::get_if<leader>(&core_.role()))
+    for (const auto& peer : own->peers)
+      prefetch(&peer, sizeof peer);
   return prompt_actor::resume(context, messages_max);
 }
 
@@ -376,14 +393,29 @@ propose_result partition_impl::result_of(const core_reply& reply) {
   return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason)};
 }
 
-void partition_impl::settle(const open_charge& charge, status code, time_point at) {
-  parts_.proposals->give_back(charge.cost);
-  parts_.counters->count_proposal(code, charge.cost.entries);
-  if (code != status::success)
-    return;
-  parts_.counters->commits.note(at - charge.since);
-  meter_.committed(at, at - charge.since, charge.cost.entries);
-  parts_.slow_commits->note(at - charge.since);
+/// Comes before the answers, because their callers may propose again at once.
+void partition_impl::settle(const std::vector<core_reply>& replies) {
+  auto at = now();
+  queue_cost sum;
+  std::uint64_t committed = 0;
+  time_histogram::series waits{parts_.counters->commits};
+  for (const auto& reply : replies) {
+    auto charge = callers_.take_charge(reply.id);
+    if (!charge)
+      continue;
+    auto counted = parts_.proposals->budget().limited(charge->cost);
+    sum = {sum.entries + counted.entries, sum.bytes + counted.bytes};
+    if (reply.code != status::success) {
+      parts_.counters->count_proposal(reply.code, charge->cost.entries);
+      continue;
+    }
+    committed += charge->cost.entries;
+    waits.note(at - charge->since);
+    meter_.committed(at, at - charge->since, charge->cost.entries);
+    parts_.slow_commits->note(at - charge->since);
+  }
+  parts_.proposals->give_back_sum(sum);
+  parts_.counters->count_proposal(status::success, committed);
 }
 
 void partition_impl::answer_all(status code, const std::string& reason) {
@@ -400,7 +432,7 @@ void partition_impl::answer_all(status code, const std::string& reason) {
   for (auto& late : std::exchange(late_, {}))
     all.push_back(std::move(late.to));
   for (auto& to : all) {
-    deliver_to(*this, to, lost);
+    deliver_to(*this, to, propose_result{lost});
     if (auto* operation = std::get_if<operator_promise>(&to))
       operation->deliver(operation_result{code, reason});
     else if (auto* read = std::get_if<read_promise>(&to))

@@ -89,7 +89,8 @@ void raft_core::step(propose_input input) {
     answer(input.id, status::proposal_queue_full);
     return;
   }
-  out_.append.reserve(4); // more proposals often follow before the write
+  if (out_.append.empty()) // the next round is often as large as the one that waits for its answers
+    out_.append.reserve(std::clamp<std::size_t>(proposals_.size(), 4, 128));
   auto ticket = input.entries.front().time;
   for (auto& proposed : input.entries)
     append_entry({log_.last() + 1, state_.current_term, proposed.time, proposed.kind, std::move(proposed.type),
@@ -355,7 +356,7 @@ void raft_core::send(node_id to, raft_message_body body) {
   send(to, state_.current_term, std::move(body));
 }
 
-void raft_core::append_entry(entry added) {
+void raft_core::append_entry(entry&& added) {
   if (added.kind == entry_kind::config && !expect(configurations_.append(added), "a configuration cannot be read"))
     return;
   if (is_leader()) {
@@ -386,12 +387,8 @@ void raft_core::cut_log(log_index from) {
 void raft_core::advance_commit(log_index index) {
   if (index <= commit_ || !expect(index <= log_.last(), "an entry would be committed that is not in the log"))
     return;
-  if (const auto* self = std::get_if<leader>(&role_)) {
-    for (auto i = std::max(commit_ + 1, self->first_of_term); i <= index; ++i) {
-      const auto* committed = log_.find(i);
-      uncommitted_bytes_ -= std::min(uncommitted_bytes_, committed != nullptr ? committed->weight() : 0);
-    }
-  }
+  if (const auto* self = std::get_if<leader>(&role_))
+    uncommitted_bytes_ -= std::min(uncommitted_bytes_, log_.weight(std::max(commit_ + 1, self->first_of_term), index));
   commit_ = index;
 }
 

@@ -80,7 +80,7 @@ struct raft_core_options {
 struct proposed_entry {
   hlc_timestamp time; ///< Ticket, common to all entries of a proposal and unique to it.
   entry_kind kind = entry_kind::command;
-  std::string type;
+  entry_type type;
   bytes payload;
   entry_origin origin = {};
 };
@@ -407,7 +407,7 @@ private:
   [[nodiscard]] bool state_is_durable() const noexcept;
   void send(node_id to, raft_term term, raft_message_body body);
   void send(node_id to, raft_message_body body);
-  void append_entry(entry added);
+  void append_entry(entry&& added);
   void cut_log(log_index from);
   void advance_commit(log_index index);
   void collect_apply();

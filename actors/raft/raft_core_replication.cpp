@@ -72,7 +72,7 @@ void raft_core::take_entries(const append_request& request) {
       if (has_failed())
         return;
     }
-    append_entry(next);
+    append_entry(entry{next});
   }
 }
 

@@ -166,13 +166,7 @@ void raft_core::step(const write_pressure_input& input) {
 
 write_backlog raft_core::backlog() const noexcept {
   auto first = std::max(durable_, log_.boundary().index) + 1;
-  write_backlog result;
-  for (auto i = first; i <= log_.last(); ++i) {
-    ++result.entries;
-    if (const auto* waiting = log_.find(i)) // entries that are not durable are in memory
-      result.bytes += waiting->weight();
-  }
-  return result;
+  return {distance(first, log_.last() + 1), log_.weight(first, log_.last())}; // they are all in memory
 }
 
 /// True if at least one of `parts` equal parts of the queue is in use.

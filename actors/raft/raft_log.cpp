@@ -25,16 +25,8 @@ log_position raft_log::last_position() const noexcept {
   return last_ == boundary_.index ? boundary_ : log_position{last_, terms_.back().term};
 }
 
-std::optional<raft_term> raft_log::term_at(log_index index) const noexcept {
-  if (index == boundary_.index)
-    return boundary_.term;
-  if (index < boundary_.index || index > last_)
-    return std::nullopt;
-  return index >= terms_.back().first ? terms_.back().term : run_of(terms_, index)->term;
-}
-
-bool raft_log::matches(const log_position& position) const noexcept {
-  return term_at(position.index) == position.term;
+raft_term raft_log::search_term(log_index index) const noexcept {
+  return run_of(terms_, index)->term;
 }
 
 bool raft_log::is_up_to_date(const log_position& other) const noexcept {
@@ -60,19 +52,19 @@ log_index raft_log::last_not_above(log_index index, raft_term term) const noexce
   return std::min(index, boundary_.index);
 }
 
-void raft_log::append(entry added) {
+void raft_log::append(entry&& added) {
   if (terms_.empty() || terms_.back().term != added.term)
     terms_.push_back({added.index, added.term});
   last_ = added.index;
-  memory_bytes_ += added.weight();
-  memory_.push_back(std::move(added));
+  memory_.emplace_back(std::move(added), end_);
+  end_ += memory_.back().weight();
 }
 
 void raft_log::truncate_from(log_index index) {
   if (index > last_ || index <= boundary_.index)
     return;
   while (!memory_.empty() && memory_.back().index >= index) {
-    memory_bytes_ -= memory_.back().weight();
+    end_ = memory_.back().begin;
     memory_.pop_back();
   }
   while (!terms_.empty() && terms_.back().first >= index)
@@ -90,8 +82,8 @@ void raft_log::compact(log_index index) {
     terms_.clear();
   else
     terms_.front().first = index + 1;
-  for (; !memory_.empty() && memory_.front().index <= index; memory_.pop_front())
-    memory_bytes_ -= memory_.front().weight();
+  while (!memory_.empty() && memory_.front().index <= index)
+    evict_oldest();
 }
 
 void raft_log::reset(const log_position& boundary) {
@@ -99,7 +91,7 @@ void raft_log::reset(const log_position& boundary) {
   last_ = boundary.index;
   terms_.clear();
   memory_.clear();
-  memory_bytes_ = 0;
+  begin_ = end_;
 }
 
 bool raft_log::splits_proposal(log_index index) const noexcept {
@@ -114,7 +106,7 @@ std::vector<entry> raft_log::slice(log_index first, log_index last, std::size_t 
   if (first < first_in_memory() || first > last)
     return result;
   auto begin = distance(first_in_memory(), first);
-  auto end = begin;
+  auto end = weight(first, last) <= bytes_max ? distance(first_in_memory(), last + 1) : begin;
   for (std::size_t sum = 0; end <= distance(first_in_memory(), last); ++end) {
     sum += memory_[end].weight();
     if (sum > bytes_max && end != begin && !same_proposal(memory_[end - 1], memory_[end]))
@@ -132,13 +124,24 @@ const entry* raft_log::find(log_index index) const noexcept {
   return &memory_[distance(first_in_memory(), index)];
 }
 
+std::size_t raft_log::weight(log_index first, log_index last) const noexcept {
+  auto begin_of = [this](log_index index) {
+    return index > last_                ? end_
+           : index <= first_in_memory() ? begin_
+                                        : memory_[distance(first_in_memory(), index)].begin;
+  };
+  return first <= last ? begin_of(std::min(last, last_) + 1) - begin_of(first) : 0;
+}
+
 void raft_log::evict(log_index unpinned, std::size_t bytes_max) {
-  while (memory_bytes_ > bytes_max && first_in_memory() <= std::min(unpinned, last_)) {
-    for (auto continues = true; continues; memory_.pop_front()) {
+  while (memory_bytes() > bytes_max && first_in_memory() <= std::min(unpinned, last_))
+    for (auto continues = true; continues; evict_oldest())
       continues = memory_.size() > 1 && same_proposal(memory_[0], memory_[1]);
-      memory_bytes_ -= memory_.front().weight();
-    }
-  }
+}
+
+void raft_log::evict_oldest() noexcept {
+  begin_ += memory_.front().weight();
+  memory_.pop_front();
 }
 
 } // namespace kommander

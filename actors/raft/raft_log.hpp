@@ -39,10 +39,18 @@ public:
   [[nodiscard]] log_position last_position() const noexcept;
 
   /// Returns the term at `index`, also at the boundary; 0 at index 0. Unset: unknown.
-  [[nodiscard]] std::optional<raft_term> term_at(log_index index) const noexcept;
+  [[nodiscard]] std::optional<raft_term> term_at(log_index index) const noexcept {
+    if (index < boundary_.index || index > last_)
+      return std::nullopt;
+    if (index == boundary_.index)
+      return boundary_.term;
+    return index >= terms_.back().first ? terms_.back().term : search_term(index);
+  }
 
   /// True if this entry, or the boundary, is in the log.
-  [[nodiscard]] bool matches(const log_position& position) const noexcept;
+  [[nodiscard]] bool matches(const log_position& position) const noexcept {
+    return term_at(position.index) == position.term;
+  }
 
   /// True if a log that ends with `other` is at least as up to date as this one (Raft paper, section 5.4.1).
   [[nodiscard]] bool is_up_to_date(const log_position& other) const noexcept;
@@ -54,7 +62,7 @@ public:
   [[nodiscard]] log_index last_not_above(log_index index, raft_term term) const noexcept;
 
   /// Appends the next entry. Its term must not be lower than the last one.
-  void append(entry added);
+  void append(entry&& added);
 
   /// Removes all entries from `index` on. `index` must be above the boundary.
   void truncate_from(log_index index);
@@ -80,6 +88,9 @@ public:
   /// Returns the entry at `index`, or null if it is not in memory.
   [[nodiscard]] const entry* find(log_index index) const noexcept;
 
+  /// Returns the weight of the entries from `first` to `last` that are in memory. It takes constant time.
+  [[nodiscard]] std::size_t weight(log_index first, log_index last) const noexcept;
+
   /// Removes entries up to `unpinned` from memory while they exceed `bytes_max`: the oldest first, and whole proposals.
   void evict(log_index unpinned, std::size_t bytes_max);
 
@@ -94,7 +105,7 @@ public:
   }
 
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
-    return memory_bytes_;
+    return end_ - begin_;
   }
 
   [[nodiscard]] const std::vector<term_run>& terms() const noexcept {
@@ -102,11 +113,22 @@ public:
   }
 
 private:
+  /// The weights of all entries lie on one axis, so the weight of a range is a difference.
+  struct cached_entry : entry {
+    cached_entry(entry&& content, std::size_t position) noexcept : entry{std::move(content)}, begin{position} {}
+
+    std::size_t begin;
+  };
+
+  [[nodiscard]] raft_term search_term(log_index index) const noexcept;
+  void evict_oldest() noexcept;
+
   log_position boundary_;
   log_index last_;
-  std::vector<term_run> terms_; ///< Runs of (boundary, last], ascending. Neighbours have different terms.
-  ring_queue<entry> memory_;    ///< Newest entries, contiguous up to `last_`.
-  std::size_t memory_bytes_ = 0;
+  std::vector<term_run> terms_;     ///< Runs of (boundary, last], ascending. Neighbours have different terms.
+  ring_queue<cached_entry> memory_; ///< Newest entries, contiguous up to `last_`.
+  std::size_t begin_ = 0;           ///< Range of `memory_` on the axis of weights.
+  std::size_t end_ = 0;
   std::size_t cache_bytes_max_;
 };
 

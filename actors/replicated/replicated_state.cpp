@@ -37,6 +37,8 @@ bool replicated_state::commit_if_plain(const entry& x) noexcept {
 }
 
 replicated_state::effect replicated_state::commit(entry x) {
+  if (commit_if_plain(x))
+    return {std::move(x), std::nullopt};
   index_ = x.index;
   milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
   auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;

@@ -42,30 +42,40 @@ session_table::answer session_table::commit(const entry& x, std::uint64_t millis
     drop_expired(milliseconds);
   auto& mine = sessions_[x.origin.client];
   mine.seen = milliseconds;
-  if (mine.results.size() == results_max && x.origin.sequence > mine.results.begin()->first && !goes_on) {
-    auto oldest = mine.results.extract(mine.results.begin()); // its memory takes the new result
-    mine.forgotten = std::max(mine.forgotten, std::exchange(oldest.key(), x.origin.sequence));
-    mine.results.insert(mine.results.end(), std::move(oldest));
-  }
+  if (mine.results.size() == results_max && x.origin.sequence > mine.results.begin()->first && !goes_on)
+    mine.forget_oldest(); // first, so that the array does not grow
   mine.results[x.origin.sequence] = {x.time, x.index};
-  if (mine.results.size() > results_max) {
-    mine.forgotten = std::max(mine.forgotten, mine.results.begin()->first);
-    mine.results.erase(mine.results.begin());
-  }
+  if (mine.results.size() > results_max)
+    mine.forget_oldest();
   return {};
+}
+
+void session_table::session::forget_oldest() {
+  forgotten = std::max(forgotten, results.begin()->first);
+  results.erase(results.begin());
 }
 
 /// Called only when a session begins, so other requests have no cost.
 void session_table::drop_expired(std::uint64_t milliseconds) {
-  std::erase_if(sessions_, [=](const auto& x) { return is_expired(x.second.seen, milliseconds); });
+  sessions_.erase_if([=](const auto& x) { return is_expired(x.second.seen, milliseconds); });
 }
 
 // -- sessions that come from another partition ----------------------------------------------------------------------
 
 void session_table::add(const session_table& other) {
-  for (const auto& [client, theirs] : other.sessions_)
-    if (auto [mine, is_new] = sessions_.try_emplace(client, theirs); !is_new)
+  sorted_map<client_id, session> all; // filled in ascending order, because an insertion in the middle is slow
+  auto own = sessions_.begin();
+  auto take_own_up_to = [&](client_id last) {
+    for (; own != sessions_.end() && own->first <= last; ++own)
+      all.try_emplace(own->first, own->second);
+  };
+  for (const auto& [client, theirs] : other.sessions_) {
+    take_own_up_to(client);
+    if (auto [mine, is_new] = all.try_emplace(client, theirs); !is_new)
       unite(mine->second, theirs);
+  }
+  take_own_up_to(client_id{UINT64_MAX});
+  sessions_ = std::move(all);
 }
 
 void session_table::unite(session& mine, const session& theirs) {
@@ -76,10 +86,8 @@ void session_table::unite(session& mine, const session& theirs) {
       mine.forgotten = std::numeric_limits<std::uint64_t>::max();
   if (mine.forgotten == std::numeric_limits<std::uint64_t>::max())
     mine.results.clear();
-  while (mine.results.size() > results_max) {
-    mine.forgotten = std::max(mine.forgotten, mine.results.begin()->first);
-    mine.results.erase(mine.results.begin());
-  }
+  while (mine.results.size() > results_max)
+    mine.forget_oldest();
 }
 
 } // namespace kommander

@@ -4,8 +4,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 
+#include "actors/common/sorted_map.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/entry.hpp"
 
@@ -71,12 +71,15 @@ private:
   struct session {
     std::uint64_t seen = 0;      ///< Last request, in milliseconds of the log's time.
     std::uint64_t forgotten = 0; ///< Results up to this sequence were dropped.
-    std::map<std::uint64_t, result> results;
+    sorted_map<std::uint64_t, result> results;
+
+    void forget_oldest();
 
     template <class Codec>
     friend void fields(Codec& codec, session& known) {
       codec(known.seen, known.forgotten);
       codec.list(known.results);
+      codec.require(known.results.size() <= results_max);
     }
 
     friend bool operator==(const session&, const session&) = default;
@@ -85,7 +88,7 @@ private:
   void drop_expired(std::uint64_t milliseconds);
   static void unite(session& mine, const session& theirs);
 
-  std::map<client_id, session> sessions_;
+  sorted_map<client_id, session> sessions_;
 };
 
 } // namespace kommander

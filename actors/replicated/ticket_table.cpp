@@ -7,7 +7,7 @@ namespace kommander {
 namespace {
 
 std::size_t weight_of(const ticket_table::prepared_entry& x) {
-  return entry{{}, {}, {}, entry_kind::prepared, x.type, x.payload}.weight();
+  return entry{}.weight() + x.type.size() + x.payload.size();
 }
 
 } // namespace

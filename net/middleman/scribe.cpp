@@ -221,7 +221,7 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
 
 bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& payload) {
   expects_payload_ = false;
-  if (hand_to_gateway(context, payload))
+  if (hand_to_gateway(context, cafx::chars(payload)))
     return !cut_;
   auto is_handshake = !peer();
   switch (filter_.take_payload(payload)) {
@@ -249,10 +249,10 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
 }
 
 /// Delivers a frame without a sender, as the broker would. Returns false if the broker must get the packet.
-bool scribe::hand_to_gateway(cafx::execution_context* context, cafx::byte_buffer& payload) {
+bool scribe::hand_to_gateway(cafx::execution_context* context, std::span<const char> payload) {
   if (!frames_ || heard_ - broker_heard_ >= broker_silence_max)
     return false;
-  auto content = frames_->unpack(limits_->destination, cafx::chars(header_), cafx::chars(payload));
+  auto content = frames_->unpack(limits_->destination, cafx::chars(header_), payload);
   if (!gateway_)
     gateway_ = loop_.system().registry().get(limits_->destination).get();
   auto gateway = gateway_.lock();
@@ -311,6 +311,13 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
   while (!plain.empty()) {
     auto whole = expects_payload_ ? filter_.payload_bytes() : packet_header_bytes;
     auto part = plain.first(std::min(plain.size(), whole - packet_.size()));
+    if (expects_payload_ && part.size() == whole && hand_to_gateway(context, part)) { // a whole frame needs no buffer
+      expects_payload_ = false;
+      plain = plain.subspan(whole);
+      if (cut_)
+        return false;
+      continue;
+    }
     if (plain.size() >= wire_bytes_max / 2) // a claimed size alone takes no memory
       packet_.reserve(whole);
     cafx::append(packet_, part);

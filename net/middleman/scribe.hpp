@@ -118,7 +118,7 @@ private:
 
   bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
-  bool hand_to_gateway(cafx::execution_context* context, cafx::byte_buffer& payload);
+  bool hand_to_gateway(cafx::execution_context* context, std::span<const char> payload);
   bool hand_to_broker(cafx::execution_context* context);
   bool reject();
   void close_now();

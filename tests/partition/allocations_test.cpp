@@ -41,12 +41,17 @@ public:
 private:
   static constexpr partition_id partition{7};
 
+  /// Many applications use the type as a key.
+  static std::string type_of(log_index index) {
+    return index.value() % 4 == 0 ? "transfer" : "customers/europe/accounts/" + to_string(index);
+  }
+
   bytes next_body(std::size_t count) {
     append_request request{{last_, raft_term{last_ ? 1u : 0u}}, last_, {}};
     for (std::size_t i = 0; i < count; ++i) {
       last_ = last_ + 1;
       request.entries.push_back(
-        {last_, raft_term{1}, {last_.value(), 2}, entry_kind::command, "transfer", bytes{std::string(128, 'p')}});
+        {last_, raft_term{1}, {last_.value(), 2}, entry_kind::command, type_of(last_), bytes{std::string(128, 'p')}});
     }
     std::string body;
     net::encode_message(body, {partition, node_id{2}, node_id{1}, raft_term{1}, std::move(request)});

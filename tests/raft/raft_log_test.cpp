@@ -325,7 +325,7 @@ void step_both(std::mt19937_64& random, raft_log& log, model_log& model) {
         make_entry(model.last().value() + 1, model.term_at(model.last()).value() + (draw(3) == 0 ? 1 : 0), draw(40));
       x.term = std::max(x.term, raft_term{1});
       model.entries.push_back(x);
-      log.append(x);
+      log.append(entry{x});
       break;
     }
     case 0: {
@@ -343,6 +343,12 @@ void step_both(std::mt19937_64& random, raft_log& log, model_log& model) {
 std::string compare(const raft_log& log, const model_log& model, std::mt19937_64& random) {
   if (log.last() != model.last())
     return "last";
+  log_index from{random() % (model.entries.size() + 3)}, to{random() % (model.entries.size() + 3)};
+  std::size_t of_range = 0;
+  for (auto i = from; i <= to; ++i)
+    of_range += log.find(i) != nullptr ? log.find(i)->weight() : 0;
+  if (log.weight(from, to) != of_range)
+    return "weight of a range";
   std::size_t weight = 0;
   for (auto i = log_index{1}; i <= model.last(); ++i) {
     const auto& x = model.entries[i.value() - 1];

@@ -60,6 +60,26 @@ CAF_TEST(direct writes give the same file for each end in a block and in the buf
     }
 }
 
+CAF_TEST(earlier content of the buffer never takes the place of zeros) {
+  temporary_directory directory;
+  watched_segments disk;
+  direct_appender appender{disk};
+  segment target;
+  target.size = 4 * direct_appender::buffer_bytes;
+  CAF_REQUIRE_EQUAL(disk.open(directory / "file", true, target.file), 0);
+  appender.open(target);
+  std::minstd_rand random;
+  std::size_t end = 0;
+  for (auto i = 0; i < 100; ++i) {
+    std::string batch(1 + random() % (i % 5 == 0 ? 30'000 : 3000), 'b');
+    iovec part{batch.data(), batch.size()};
+    CAF_REQUIRE_EQUAL(appender.append({&part, 1}, random() % 20'000), 0);
+    end += batch.size();
+    auto content = file_content(directory / "file");
+    CAF_REQUIRE(content == std::string(end, 'b') + std::string(content.size() - end, '\0'));
+  }
+}
+
 #ifdef STATX_DIOALIGN
 CAF_TEST(the real disk bypasses the page cache exactly where the file system supports it) {
   for (auto in_memory : {false, true}) {

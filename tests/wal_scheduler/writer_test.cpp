@@ -131,7 +131,10 @@ private:
     message.work.entries.push_back(std::move(x));
     message.sequence = write_sequence{sequence};
     message.client = client_;
-    caf::anon_send(writer_, std::move(message));
+    if (sequence % 2 == 0)
+      caf::anon_send(writer_, std::move(message));
+    else // as the collector sends it
+      caf::anon_send(writer_, wal_writes{{std::move(message)}});
   }
 
   std::shared_ptr<answers> received_;

@@ -46,6 +46,7 @@ bool direct_appender::map_buffer() noexcept {
 
 int direct_appender::append(std::span<const iovec> parts, std::size_t zeros) {
   filled_ = last_block_.copy(buffer_, last_block_.size());
+  zeros_from_ = std::max(zeros_from_, filled_);
   for (const auto& part : parts)
     if (auto error = put(static_cast<const char*>(part.iov_base), part.iov_len); error != 0)
       return error;
@@ -66,10 +67,14 @@ int direct_appender::put(const char* content, std::size_t size) {
     if (auto error = filled_ == buffer_bytes ? flush() : 0; error != 0)
       return error;
     auto step = std::min(size - taken, buffer_bytes - filled_);
-    if (content != nullptr)
+    if (content != nullptr) {
       std::memcpy(buffer_ + filled_, content + taken, step);
-    else
+      zeros_from_ = std::max(zeros_from_, filled_ + step);
+    } else if (filled_ + step < zeros_from_) {
       std::memset(buffer_ + filled_, 0, step);
+    } else if (filled_ < zeros_from_) {
+      std::memset(buffer_ + filled_, 0, std::exchange(zeros_from_, filled_) - filled_);
+    }
     filled_ += step;
     taken += step;
   }

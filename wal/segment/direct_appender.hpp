@@ -47,8 +47,9 @@ private:
   void* mapping_ = nullptr; ///< Null until the first use, so a quiet log has no buffer.
   char* buffer_ = nullptr;  ///< Aligned part of the mapping.
   std::size_t filled_ = 0;
-  std::uint64_t offset_ = 0; ///< Position of the buffer in the file.
-  std::string last_block_;   ///< Bytes of the last batches in their incomplete block.
+  std::size_t zeros_from_ = 0; ///< The rest of the buffer has only zeros, so `put` need not write them.
+  std::uint64_t offset_ = 0;   ///< Position of the buffer in the file.
+  std::string last_block_;     ///< Bytes of the last batches in their incomplete block.
 };
 
 } // namespace kommander

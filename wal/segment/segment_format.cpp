@@ -102,6 +102,9 @@ std::uint64_t directory_checksum(std::string_view directory, std::uint64_t place
 
 void encode(std::string& directory, const change& next) {
   byte_writer writer{directory};
+  if (next.what == action::entry) // the same bytes as below, in one step
+    return writer.put_varints(
+      {static_cast<std::uint8_t>(next.what), next.partition.value(), next.index.value(), next.size});
   writer.put_byte(static_cast<std::uint8_t>(next.what));
   if (next.what == action::metadata)
     writer.put_bytes(next.name);
@@ -165,12 +168,12 @@ void toggle_place(char* record, std::size_t size, std::uint64_t place) {
   std::memcpy(record + at, &checksum, number_bytes);
 }
 
-void toggle_places(std::string_view directory, std::string& records, std::uint64_t place) {
-  directory_reader reader{directory};
+void toggle_places(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t place) {
   std::size_t at = 0;
-  for (change next; reader.next(next); at += next.size)
-    if (next.size != 0)
-      toggle_place(records.data() + at, next.size, place + at);
+  for (auto size : sizes) {
+    toggle_place(records.data() + at, size, place + at);
+    at += size;
+  }
 }
 
 bool is_intact(std::string_view record, std::uint64_t place) {

@@ -35,6 +35,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -140,7 +141,7 @@ private:
 void toggle_place(char* record, std::size_t size, std::uint64_t place);
 
 /// The same for all records of a batch. `place`: that of the first one.
-void toggle_places(std::string_view directory, std::string& records, std::uint64_t place);
+void toggle_places(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t place);
 
 /// True if the checksum of a record in its place is correct.
 bool is_intact(std::string_view record, std::uint64_t place);

@@ -20,8 +20,9 @@ using segment_format::header_bytes;
 /// Files that wait for their next use. Further ones are removed.
 constexpr std::size_t spare_files_max = 4;
 
-/// Zeros that are written behind new data in a new file. The next syncs then change no metadata of the file system.
-constexpr std::uint64_t zeros_ahead = std::uint64_t{512} << 10;
+/// Zeros that are written behind new data in a new file. The next syncs then change no metadata of the file system. The
+/// amount varies from half of this to all, because the replicas would otherwise have their slow writes in the same round.
+constexpr std::uint64_t zeros_ahead = std::uint64_t{768} << 10;
 
 /// Larger batches get no zeros: a second write of each byte would cost more than the metadata.
 constexpr std::uint64_t small_batch_bytes = std::uint64_t{64} << 10;
@@ -46,7 +47,16 @@ iovec part_of(std::string& text) {
 
 } // namespace
 
+void segment_batch::add(const segment_batch& later) {
+  directory += later.directory;
+  records += later.records;
+  sizes.insert(sizes.end(), later.sizes.begin(), later.sizes.end());
+}
+
 void segment_batch::clear() {
+  sizes.clear();
+  if (records.capacity() > kept_memory_max)
+    sizes.shrink_to_fit();
   for (auto* part : {&directory, &records}) {
     part->clear();
     if (part->capacity() > kept_memory_max)
@@ -106,7 +116,7 @@ result<done> segment_store::commit(segment_batch& batch) {
     if (auto started = start_segment(head.size()); !started)
       return started;
   auto records_at = active_->end + segment_format::head_bytes + batch.directory.size();
-  segment_format::toggle_places(batch.directory, batch.records, active_->salt + records_at);
+  segment_format::toggle_places(batch.sizes, batch.records, active_->salt + records_at);
   auto place = active_->salt + active_->end;
   head.directory_checksum = segment_format::directory_checksum(batch.directory, place);
   if (auto written = write(batch, encode(head, place), head.size()); !written)
@@ -131,7 +141,7 @@ result<done> segment_store::commit(segment_batch& batch) {
 result<done> segment_store::write(segment_batch& batch, std::string head, std::uint64_t size) {
   static std::array<char, zeros_ahead + segment_format::alignment> zeros; // never changed, so it takes no memory
   auto end = active_->end + size;
-  auto ahead = size <= small_batch_bytes ? zeros_ahead : 0;
+  auto ahead = size <= small_batch_bytes ? zeros_ahead - active_->salt % (zeros_ahead / 2) : 0;
   auto written = end <= active_->written ? active_->written : std::min(active_->size, end + ahead);
   auto unused = size - head.size() - batch.directory.size() - batch.records.size();
   auto extra = written > active_->written ? written - end : 0;
@@ -294,8 +304,7 @@ void segment_store::add_old_records(segment_batch& batch) {
   auto size = copies.directory.size() + copies.records.size() + batch.directory.size() + batch.records.size();
   if (copies.directory.empty() || size > segment_format::batch_bytes_max)
     return;
-  copies.directory += batch.directory;
-  copies.records += batch.records;
+  copies.add(batch);
   std::swap(batch, copies);
 }
 
@@ -325,12 +334,10 @@ bool segment_store::copy_batch(file_window& from, const segment& oldest, segment
       return false;
     copied_damage_ = copied_damage_ || !segment_format::is_intact(*record, oldest.salt + offset);
     auto at = copies.records.size();
-    copies.records += *record;
+    copies.put(next, [&](std::string& out) { out += *record; });
     segment_format::toggle_place(copies.records.data() + at, next.size, oldest.salt + offset);
-    encode(copies.directory, next);
   }
-  into.directory += copies.directory;
-  into.records += copies.records;
+  into.add(copies);
   cleaned_up_to_ += head->size();
   return true;
 }

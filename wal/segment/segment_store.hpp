@@ -25,6 +25,7 @@ namespace kommander {
 struct segment_batch {
   std::string directory;
   std::string records;
+  std::vector<std::uint32_t> sizes; ///< Size of each record.
 
   /// Adds a change with a record, which `encode` appends to a string.
   template <class F>
@@ -32,12 +33,16 @@ struct segment_batch {
     auto before = records.size();
     encode_record(records);
     next.size = static_cast<std::uint32_t>(records.size() - before);
+    sizes.push_back(next.size);
     encode(directory, next);
   }
 
   void put(const segment_format::change& next) {
     encode(directory, next);
   }
+
+  /// Adds the changes of another batch.
+  void add(const segment_batch& later);
 
   /// Keeps its memory, unless it is large.
   void clear();

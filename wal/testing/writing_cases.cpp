@@ -58,7 +58,7 @@ void binary_content_comes_back(subject& log) {
 
 void empty_content_comes_back(subject& log) {
   auto all = make_entries(1, 2, 1, 0);
-  all[0].type.clear();
+  all[0].type = {};
   log.write(appending(1, all));
   log.now_and_later([&] { log.expect_holds(1, all); });
 }

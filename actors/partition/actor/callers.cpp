@@ -2,7 +2,7 @@
 
 namespace kommander {
 
-void deliver_to(caf::local_actor& self, caller& to, propose_result result) {
+void deliver_to(caf::local_actor& self, caller& to, propose_result&& result) {
   if (auto* proposal = std::get_if<propose_promise>(&to)) {
     cafx::deliver(self, *proposal, std::move(result));
   } else if (auto* slot = std::get_if<batch_slot>(&to)) {

@@ -79,6 +79,8 @@ struct open_charge {
 };
 
 struct waiting_caller {
+  waiting_caller(caller&& receiver, std::optional<open_charge> cost) : to{std::move(receiver)}, charge{cost} {}
+
   caller to;
   std::optional<open_charge> charge; ///< Empty: the request is no proposal.
 };
@@ -87,16 +89,20 @@ struct waiting_caller {
 class caller_queue {
 public:
   proposal_id add(caller&& to, std::optional<open_charge> charge = std::nullopt) {
-    callers_.push_back({std::move(to), charge});
+    callers_.emplace_back(std::move(to), charge);
     return proposal_id{first_ + callers_.size() - 1};
   }
 
+  /// Removes the charge of `id`. Call it before `take`. Unset: the request is no proposal, or was answered before.
+  std::optional<open_charge> take_charge(proposal_id id) {
+    auto* found = find(id);
+    return found != nullptr ? std::exchange(found->charge, std::nullopt) : std::nullopt;
+  }
+
   /// Removes the caller of `id`. The result is empty if it was answered before.
-  waiting_caller take(proposal_id id) {
-    auto offset = id.value() - first_;
-    if (id.value() < first_ || offset >= callers_.size())
-      return {};
-    auto result = std::exchange(callers_[offset], waiting_caller{});
+  caller take(proposal_id id) {
+    auto* found = find(id);
+    auto result = found != nullptr ? std::exchange(found->to, std::monostate{}) : caller{};
     while (!callers_.empty() && std::holds_alternative<std::monostate>(callers_.front().to)) {
       callers_.pop_front();
       ++first_;
@@ -115,12 +121,16 @@ public:
   }
 
 private:
+  waiting_caller* find(proposal_id id) noexcept {
+    return id.value() >= first_ && id.value() - first_ < callers_.size() ? &callers_[id.value() - first_] : nullptr;
+  }
+
   ring_queue<waiting_caller> callers_;
   std::uint64_t first_ = 1;
 };
 
 /// Answers a proposal or an entry of a batch. Other callers get no answer.
-void deliver_to(caf::local_actor& self, caller& to, propose_result result);
+void deliver_to(caf::local_actor& self, caller& to, propose_result&& result);
 
 /// Returns the explanation of a status for the caller; empty for success.
 std::string explain(status code, partition_id partition);

@@ -189,7 +189,7 @@ void partition_impl::note_refusals(const applied& reply) {
   }
 }
 
-propose_result partition_impl::with_refusal(propose_result result) const {
+propose_result partition_impl::with_refusal(propose_result&& result) const {
   if (auto found = refusals_.find(result.ticket); found != refusals_.end() && result.code == status::success)
     result.reason = found->second;
   return result;

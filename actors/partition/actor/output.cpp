@@ -55,13 +55,10 @@ void partition_impl::flush(bool may_gather) {
 void partition_impl::carry_out(raft_output out) {
   write(out);
   send_messages(out.messages);
-  auto at = out.replies.empty() ? time_point{} : now();
-  for (const auto& reply : out.replies) {
-    auto waiting = callers_.take(reply.id);
-    if (waiting.charge)
-      settle(*waiting.charge, reply.code, at);
-    answer(std::move(waiting.to), reply);
-  }
+  if (!out.replies.empty())
+    settle(out.replies);
+  for (const auto& reply : out.replies)
+    answer(callers_.take(reply.id), reply);
   delivery_.forget_outcomes(settled()); // before new entries are applied: all callers up to here have their answers
   deliver(std::move(out.apply));
   if (!core_.configurations().skipped().empty())

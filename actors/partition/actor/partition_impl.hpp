@@ -255,7 +255,7 @@ private:
   void on_stopped(const applied& reply);
   void note_refusals(const applied& reply);
   /// Adds the reason to a success if the state machine has refused the proposal.
-  [[nodiscard]] propose_result with_refusal(propose_result result) const;
+  [[nodiscard]] propose_result with_refusal(propose_result&& result) const;
   void on_apply_error(const caf::error& reason);
 
   // -- a state machine that stops ---------------------------------------------------------------------------------
@@ -470,8 +470,8 @@ private:
   void answer(caller&& to, const core_reply& reply);
   propose_result result_of(const core_reply& reply);
   read_result read_result_of(const core_reply& reply, const read_promise& to) const;
-  /// Returns the charge of an answered proposal, and measures its time.
-  void settle(const open_charge& charge, status code, time_point at);
+  /// Gives the charges of answered proposals back to the node's budget, and counts them for the metrics.
+  void settle(const std::vector<core_reply>& replies);
   void answer_all(status code, const std::string& reason);
   /// Stops this partition. The process and the other partitions continue (design rule 11).
   void fail(std::string reason);
@@ -484,7 +484,7 @@ private:
   compaction_core compaction_;
   snapshot_export export_;
   snapshot_import import_;
-  append_batcher batcher_;
+  append_batcher batcher_; ///< First of the fields that each round uses: see `resume`.
   delivery_batcher deliveries_;
   caller_queue callers_;
   commit_meter meter_;

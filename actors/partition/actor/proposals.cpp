@@ -84,12 +84,12 @@ void partition_impl::submit(propose& request, caller&& to) {
   auto decide_within = static_cast<std::uint64_t>(request.decide_within.count());
   auto decide_before = decide_within == 0 ? 0 : ticket.milliseconds() + decide_within;
   auto kind = request.auto_commit ? entry_kind::command : entry_kind::prepared;
+  entry_type type{request.type};
   propose_input input;
   input.entries.reserve(request.payloads.size());
   for (auto& payload : request.payloads) {
     auto content = request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key_hash);
-    auto type = &payload == &request.payloads.back() ? std::move(request.type) : request.type;
-    input.entries.push_back({ticket, kind, std::move(type), std::move(content), {request.client, request.sequence}});
+    input.entries.push_back({ticket, kind, type, std::move(content), {request.client, request.sequence}});
   }
   step_proposal(std::move(input), std::move(to), {cost, at});
 }

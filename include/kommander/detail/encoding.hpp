@@ -20,15 +20,18 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "kommander/bytes.hpp"
 #include "kommander/detail/formats.hpp"
@@ -36,6 +39,17 @@
 #include "kommander/types.hpp"
 
 namespace kommander {
+
+/// Common memory for the long types of one list of entries.
+class entry_type::pool {
+public:
+  /// Copies `text` into `type`. If that needs a new block, the block has room for up to `later_bytes` more.
+  void assign(entry_type& type, std::string_view text, std::size_t later_bytes);
+
+private:
+  std::shared_ptr<char[]> block_;
+  std::span<char> free_;
+};
 
 /// Appends values to a string of the caller.
 class byte_writer {
@@ -50,6 +64,7 @@ public:
   }
 
   void put_varint(std::uint64_t x);
+  void put_varints(const std::array<std::uint64_t, 4>& numbers); ///< Faster than one after the other.
   void put_fixed64(std::uint64_t x);
   void put_bytes(std::string_view x); ///< Length and content.
 
@@ -322,19 +337,23 @@ public:
       get_element(elements.emplace_back());
   }
 
-  template <class List>
+  template <class List, class = decltype(std::declval<List>().emplace_back())>
   void list(List& elements, std::size_t max = std::numeric_limits<std::size_t>::max()) {
     list(elements, max, [this](auto& element) { this->get_value(element); });
   }
 
-  /// Refuses a key that stands there twice.
-  template <class Key, class T>
-  void list(std::map<Key, T>& elements) {
+  /// The entries share the memory of their types.
+  void list(std::vector<entry>& entries);
+
+  /// Refuses keys that do not ascend. They would take quadratic time in a `sorted_map`.
+  template <class Map, class = typename Map::mapped_type>
+  void list(Map& elements) {
     for (auto count = get_varint(); ok_ && count > 0; --count) {
-      Key key{};
-      T value{};
+      typename Map::key_type key{};
+      typename Map::mapped_type value{};
       (*this)(key, value);
-      require(elements.emplace(std::move(key), std::move(value)).second);
+      auto [place, is_new] = elements.try_emplace(std::move(key), std::move(value));
+      require(is_new && std::next(place) == elements.end());
     }
   }
 
@@ -367,6 +386,7 @@ public:
 private:
   std::uint64_t get_long_varint();
   void get_entry(entry& into);
+  void get_entry(entry& into, entry_type::pool& types, std::size_t later_entries);
 
   template <class T>
   void get_value(T& value) {
