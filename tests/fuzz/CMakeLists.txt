@@ -18,7 +18,7 @@ endfunction()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # the instrumented copies of templates come first
-  set(encoding actors/common/encoding.cpp actors/common/hash.cpp actors/common/types.cpp
+  set(encoding actors/common/encoding.cpp actors/common/entry_type.cpp actors/common/hash.cpp actors/common/types.cpp
       actors/common/status.cpp)
   set(vocabulary messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp common/log.cpp)
   list(TRANSFORM vocabulary PREPEND "${PROJECT_SOURCE_DIR}/actors/")
