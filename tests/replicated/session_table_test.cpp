@@ -34,7 +34,8 @@ CAF_TEST(a reader refuses tables that no writer produces) {
 }
 
 CAF_TEST(a merge keeps the sessions before and between and after the added ones) {
-  auto table = read_sessions({1, 4, 5, 9}, 3).value();
+  auto table = read_sessions({1, 4, 9}, 3).value();
+  table.add(read_sessions({5}, 1).value()); // the next merge must complete this session
   table.add(read_sessions({2, 5, 7}, 3).value());
   CAF_CHECK(table == read_sessions({1, 2, 4, 5, 7, 9}, 3));
 }

@@ -170,7 +170,7 @@ std::optional<caf::result<propose_result>> partition_impl::skip(const hlc_timest
 void partition_impl::answer_applied(caller&& to, const core_reply& reply) {
   auto is_read = std::holds_alternative<read_promise>(to);
   if (!is_read && reply.index <= delivery_.handled())
-    return deliver_to(*this, to, refusals_.empty() ? result_of(reply) : with_refusal(result_of(reply)));
+    return deliver_to(*this, to, with_refusal(result_of(reply)));
   late_answer late{std::move(to), reply, is_read ? propose_result{} : result_of(reply)};
   if (!try_answer(late))
     late_.push_back(std::move(late));
