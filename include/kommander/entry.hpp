@@ -101,6 +101,11 @@ public:
     return view().ends_with(suffix);
   }
 
+  template <class Wanted>
+  [[nodiscard]] std::size_t find(const Wanted& wanted, std::size_t offset = 0) const noexcept {
+    return view().find(wanted, offset);
+  }
+
   [[nodiscard]] std::string substr(std::size_t offset, std::size_t length = std::string::npos) const {
     return std::string{view().substr(offset, length)};
   }

@@ -32,6 +32,11 @@ CAF_TEST(a copy of a type outlives its source for each size) {
   }
 }
 
+CAF_TEST(a type finds characters and texts) {
+  entry_type type = "orders/eu/7";
+  CAF_CHECK(type.find('/') == 6 && type.find("/", 7) == 9 && type.find(std::string{"us"}) == std::string::npos);
+}
+
 CAF_TEST(a type stays valid after a move and after an assignment of its own part) {
   entry_type source = text_of_size(40);
   auto target = std::move(source);
