@@ -42,6 +42,11 @@ public:
     return owner_ && owner_->size() != view_.size() ? copy(view_) : *this;
   }
 
+  /// Returns the memory that this object shares. The pointer expires with the last copy or slice.
+  [[nodiscard]] std::weak_ptr<const std::string> owner() const noexcept {
+    return owner_;
+  }
+
   [[nodiscard]] const char* data() const noexcept {
     return view_.data();
   }

@@ -124,13 +124,8 @@ constexpr std::size_t small_body_bytes = 1024;
 /// Maximum number of messages that get their memory before they are decoded.
 constexpr std::size_t reserved_messages_max = 128;
 
-/// Moves the payloads of `x` into a block of their own if they are a small part of the body they point into.
-void release_body(append_request& x, std::size_t body_bytes) {
-  std::size_t sum = 0;
-  for (const auto& e : x.entries)
-    sum += e.payload.size();
-  if (sum == 0 || body_bytes <= small_body_bytes || sum >= body_bytes / 4)
-    return;
+/// Moves the payloads of `x`, which have `sum` bytes, into a block of their own.
+void copy_payloads(append_request& x, std::size_t sum) {
   std::string block;
   block.reserve(sum);
   for (const auto& e : x.entries)
@@ -141,6 +136,23 @@ void release_body(append_request& x, std::size_t body_bytes) {
     auto n = e.payload.size();
     e.payload = owner.slice(offset, n);
     offset += n;
+  }
+}
+
+/// Copies the payloads of the messages that are a small part of `body`, unless the budget takes the body.
+void release_body(std::vector<raft_message>& messages, const bytes& body, body_budget* budget) {
+  for (auto& message : messages) {
+    auto* append = std::get_if<append_request>(&message.body);
+    if (append == nullptr)
+      continue;
+    std::size_t sum = 0;
+    for (const auto& next : append->entries)
+      sum += next.payload.size();
+    if (sum == 0 || sum >= body.size() / 4)
+      continue;
+    if (budget != nullptr && std::exchange(budget, nullptr)->try_take(body))
+      return;
+    copy_payloads(*append, sum);
   }
 }
 
@@ -156,7 +168,7 @@ void encode_message(std::string& body, const raft_message& x, std::uint8_t forma
   out.alternative(x.body, x.body.index());
 }
 
-result<std::vector<raft_message>> decode_messages(const bytes& body, node_id from, node_id to) {
+result<std::vector<raft_message>> decode_messages(const bytes& body, node_id from, node_id to, body_budget* budget) {
   byte_reader in{body};
   if (auto format = in.get_format(); !in.ok())
     return failure{status::errored, body.empty()
@@ -179,12 +191,12 @@ result<std::vector<raft_message>> decode_messages(const bytes& body, node_id fro
     if (!in.ok())
       return failure{status::errored, "a malformed message of kind " + std::to_string(kind) + " at byte "
                                         + std::to_string(offset) + " of " + std::to_string(body.size())};
-    if (auto* append = std::get_if<append_request>(&x.body))
-      release_body(*append, body.size());
     if (result.empty()) // the messages of one round have similar sizes
       result.reserve(std::min(body.size() / (body.size() - in.remaining() - offset), reserved_messages_max));
     result.push_back(std::move(x));
   }
+  if (body.size() > small_body_bytes)
+    release_body(result, body, budget);
   return result;
 }
 

@@ -12,6 +12,7 @@
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
 #include "kommander/result.hpp"
+#include "net/codec/body_budget.hpp"
 
 namespace kommander::net {
 
@@ -22,8 +23,9 @@ inline constexpr std::size_t messages_per_body_max = 16384;
 /// format lacks are left out.
 void encode_message(std::string& body, const raft_message& message, std::uint8_t format = format_max());
 
-/// Decodes a complete body. An error names the position of the first invalid byte. Payloads are slices of `body`, or
-/// copies if they are a small part of it, so that a cached entry does not keep a large body in memory.
-result<std::vector<raft_message>> decode_messages(const bytes& body, node_id from, node_id to);
+/// Decodes a complete body. An error names the position of the first invalid byte. Payloads are slices of `body`. If they
+/// are a small part of it and `budget` has no room, they are copies. So a cached entry does not keep a large body in memory.
+result<std::vector<raft_message>> decode_messages(const bytes& body, node_id from, node_id to,
+                                                  body_budget* budget = nullptr);
 
 } // namespace kommander::net

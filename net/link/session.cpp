@@ -63,7 +63,7 @@ frame_verdict link_session::take(const frame& received, std::vector<raft_message
 }
 
 frame_verdict link_session::take_body(const bytes& body, std::vector<raft_message>& out) {
-  auto messages = decode_messages(body, from_, to_);
+  auto messages = decode_messages(body, from_, to_, &bodies_);
   if (!messages.ok())
     return reject(messages.error().message);
   if (out.empty())

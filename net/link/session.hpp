@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "kommander/detail/raft_message.hpp"
+#include "net/codec/body_budget.hpp"
 #include "net/codec/frame.hpp"
 #include "net/link/outbox.hpp"
 
@@ -97,6 +98,7 @@ private:
   std::uint64_t told_bytes_ = 0;
   std::string assembly_; ///< Received parts of a message that is larger than a frame.
   std::string violation_;
+  body_budget bodies_; ///< For all epochs, because entries outlive their connection.
 };
 
 } // namespace kommander::net

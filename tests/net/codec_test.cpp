@@ -312,6 +312,27 @@ CAF_TEST(payloads of a message that is a small part of its body do not keep the 
   CAF_CHECK(entries[1].payload.data() == entries[0].payload.data() + 5);
 }
 
+CAF_TEST(small payloads keep their bodies only within the budget) {
+  for (std::size_t size : {2'000, 300'000}) {
+    body_budget budget;
+    std::vector<bytes> kept;
+    auto keep_next = [&] {
+      auto body = bytes::copy(encode({make_append(1, "small"), make_append(1, std::string(size, 'x'))}));
+      auto messages = decode_messages(body, node_1, node_2, &budget);
+      kept.push_back(std::get<append_request>(messages->front().body).entries.front().payload);
+      return body.owner();
+    };
+    std::size_t alive = 0;
+    for (auto i = 0; i < 100; ++i)
+      alive += keep_next().expired() ? 0 : 1;
+    CAF_CHECK_EQUAL(alive, std::min(body_budget::bodies_max, body_budget::bytes_max / size));
+    CAF_CHECK(std::ranges::all_of(kept, [](const bytes& payload) { return payload.view() == "small"; }));
+    kept.erase(kept.begin() + 3);
+    CAF_CHECK(!keep_next().expired());
+    CAF_CHECK(keep_next().expired());
+  }
+}
+
 CAF_TEST(a transport of the application can encode and decode messages) {
   std::vector<raft_message> sent{make_append(1, "one"), make_append(2, "two")};
   auto received = unpack_messages(pack_messages(sent), sent.front().from, sent.front().to);
