@@ -62,6 +62,9 @@ CAF_TEST(the packages name what they need and what they contain) {
                            "libcaf-dev", "libcaf-io0.17", "adduser"})
     CAF_CHECK(fields.says(part));
   CAF_CHECK(fields.says("librocksdb7") || fields.says("librocksdb9")); // Debian 12, 13
+  auto server =
+    run("p=$(ls " + packages() + "/kommander-server*.deb); dpkg-deb --field $p Depends; dpkg-deb --contents $p");
+  CAF_CHECK(server.says("librocksdb") != server.says("copyright.rocksdb")); // it needs RocksDB, or contains it
   auto files = run("for p in " + packages() + "/*.deb; do dpkg-deb --contents $p; done");
   for (const auto* part :
        {"./usr/lib/libkommander.a", "./usr/include/kommander/kommander.hpp", "./usr/lib/cmake/kommander/",
