@@ -33,7 +33,7 @@ kommander_folder(partition USES peers swim wal_scheduler
          partition/actor/compaction.cpp partition/actor/control.cpp partition/actor/copies.cpp partition/actor/delivery.cpp
          partition/actor/machine.cpp partition/actor/members.cpp partition/actor/output.cpp
          partition/actor/proposals.cpp partition/actor/requests.cpp partition/actor/quiescence.cpp
-         partition/actor/snapshots.cpp)
+         partition/actor/snapshots.cpp partition/run_queue.cpp partition/send_queue.cpp)
 kommander_folder(coordinator USES partition COLD
   CORES coordinator/balance_core.cpp coordinator/balance_planner.cpp coordinator/coordinator_core.cpp
         coordinator/eviction.cpp coordinator/founding_core.cpp coordinator/join_tracker.cpp coordinator/own_membership.cpp

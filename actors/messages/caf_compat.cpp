@@ -44,6 +44,13 @@ void pass_answer(const answer_handler& answered, message_content& content) {
 
 namespace {
 
+auto& open_requests(caf::scheduled_actor& self) {
+  struct access : caf::scheduled_actor {
+    using scheduled_actor::multiplexed_responses_;
+  };
+  return self.*&access::multiplexed_responses_;
+}
+
 std::string text_of(const std::exception_ptr& exception) {
   try {
     std::rethrow_exception(exception);
@@ -69,11 +76,12 @@ void log_thrown(const std::exception_ptr& exception) {
   component_logger("actors")->error("a state machine has thrown: {}", text_of(exception));
 }
 
+bool forget_request(caf::scheduled_actor& self, caf::message_id id) {
+  return open_requests(self).erase(id.response_id()) > 0;
+}
+
 void fail_open_requests(caf::scheduled_actor& self) {
-  struct access : caf::scheduled_actor {
-    using scheduled_actor::multiplexed_responses_;
-  };
-  auto& open = self.*&access::multiplexed_responses_;
+  auto& open = open_requests(self);
   auto fail = [](auto& handler) {
     auto reason = caf::make_message(caf::make_error(caf::sec::request_receiver_down));
     if constexpr (requires { handler.first; }) // CAF 1.x stores the timeout with it

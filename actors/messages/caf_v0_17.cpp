@@ -244,12 +244,12 @@ std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor
 }
 
 bool busy_loop::take_directly(caf::scheduled_actor& self, caf::mailbox_element_ptr& next) {
-  if (next->mid.is_response() || !next->stages.empty())
+  if (!next->stages.empty())
     return false;
   auto& content = next->content();
-  if (content.size() != 1 || content.shared())
+  if (content.size() != 1 || (content.shared() && !next->mid.is_response())) // an answer is only read
     return false;
-  next_message message{next, content.type(0).second, content.get_mutable(0)};
+  next_message message{next, content.type(0).second, const_cast<void*>(content.get(0))};
   self.current_mailbox_element(next.get());
   try {
     return take_frequent(message);
@@ -276,10 +276,13 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(std::move(sender), id, std::move(content), context);
 }
 
+caf::behavior answer_behavior(answer_handler answered) {
+  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+}
+
 void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
                   std::chrono::milliseconds limit) {
-  caf::behavior::impl_ptr handler{caf::make_counted<any_answer>(std::move(answered))};
-  self.add_multiplexed_response_handler(id.response_id(), caf::behavior{std::move(handler)});
+  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)));
   if (limit.count() > 0)
     self.request_response_timeout(timeout(limit), id);
 }

@@ -97,10 +97,13 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(caf::make_mailbox_element(std::move(sender), id, std::move(content)), context);
 }
 
+caf::behavior answer_behavior(answer_handler answered) {
+  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+}
+
 void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
                   std::chrono::milliseconds limit) {
-  caf::behavior::impl_ptr handler{caf::make_counted<any_answer>(std::move(answered))};
-  self.add_multiplexed_response_handler(id.response_id(), caf::behavior{std::move(handler)},
+  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)),
                                         limit.count() > 0 ? self.request_response_timeout(limit, id)
                                                           : caf::disposable{});
 }

@@ -13,6 +13,13 @@ thread_local turn* present_turn = nullptr;
 
 } // namespace
 
+void run_job(caf::resumable* job, cafx::execution_context& scheduler, std::size_t messages_max) {
+  if (job->resume(&scheduler, messages_max) == caf::resumable::resume_later)
+    cafx::schedule(scheduler, job);
+  else
+    intrusive_ptr_release(job);
+}
+
 turn::turn(caf::actor_system& system) noexcept : scheduler_{cafx::scheduler_of(system)} {
   if (present_turn == nullptr)
     present_turn = this;
@@ -21,13 +28,8 @@ turn::turn(caf::actor_system& system) noexcept : scheduler_{cafx::scheduler_of(s
 turn::~turn() {
   if (present_turn != this)
     return;
-  while (next_ < end_) {
-    auto* job = jobs_[next_++];
-    if (job->resume(scheduler_, turn_messages_max) == caf::resumable::resume_later)
-      cafx::schedule(*scheduler_, job);
-    else
-      intrusive_ptr_release(job);
-  }
+  while (next_ < end_)
+    run_job(jobs_[next_++], *scheduler_, turn_messages_max);
   present_turn = nullptr;
   for (auto* job : deferred_.jobs)
     cafx::schedule(*scheduler_, job);
@@ -37,8 +39,8 @@ cafx::execution_context* turn::context_for(caf::local_actor& sender) noexcept {
   return present_turn != nullptr && present_turn->serves(sender.system()) ? &present_turn->deferred_ : sender.context();
 }
 
-turn* turn::current() noexcept {
-  return present_turn;
+cafx::execution_context* turn::current_or(caf::actor_system& system, cafx::execution_context* other) noexcept {
+  return present_turn != nullptr && present_turn->serves(system) ? present_turn : other;
 }
 
 bool turn::serves(caf::actor_system& system) const noexcept {

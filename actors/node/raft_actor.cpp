@@ -40,6 +40,8 @@ node_impl::node_impl(caf::actor_config& cfg, node_parts parts)
     hosting_{std::move(parts_.hosted), parts_.self.id},
     clock_{std::make_shared<node_clock>(parts_.self.id)},
     awake_{std::make_shared<awake_partitions>()},
+    runs_{caf::make_counted<run_queue>(system())},
+    sends_{caf::make_counted<send_queue>(system(), parts_.links)},
     queued_{std::make_shared<node_budget>(
       queue_cost{parts_.config.node_queue_entries_max, parts_.config.node_queue_bytes_max})},
     writing_{std::make_shared<node_budget>(

@@ -42,6 +42,7 @@ replicated_state kept_state_of(const partition_parts& parts) {
 partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
   : prompt_actor{cfg},
     partition_{parts.options.partition},
+    runs_{parts.runs},
     parts_{std::move(parts)},
     log_{component_logger("partition")},
     core_{parts_.options, raft_core_start{.recovered = parts_.recovered,
@@ -153,6 +154,8 @@ bool partition_impl::take_frequent(cafx::next_message& next) {
     on_messages(*received);
   else if (const auto* written = next.notice<wal_written>())
     on_written(*written);
+  else if (const auto* reply = next.take_answer<applied>(*this, apply_request_))
+    on_machine_answer([&] { on_applied(*reply); });
   else if (next.notice<batch_tick>())
     on_batch_tick();
   else
@@ -170,6 +173,7 @@ void partition_impl::on_exit() {
   abort_import();
   if (core_.is_leader() && core_.is_quiesced() && !was_removed_)
     call_successor();
+  parts_.sends->flush(); // the node may end its links next
   parts_.sleep->remove(partition_);
   parts_ = partition_parts{};
 }

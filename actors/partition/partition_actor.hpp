@@ -13,6 +13,8 @@
 #include "actors/common/node_counters.hpp"
 #include "actors/partition/compaction_core.hpp"
 #include "actors/partition/leadership.hpp"
+#include "actors/partition/run_queue.hpp"
+#include "actors/partition/send_queue.hpp"
 #include "actors/peers/node_directory.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
@@ -115,6 +117,8 @@ struct partition_parts {
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition returns the charge.
   std::shared_ptr<budget_share> writes;    ///< Entries on their way to the disk.
   std::shared_ptr<const node_directory> links;
+  caf::intrusive_ptr<run_queue> runs;      ///< Shared by the partitions of the node.
+  caf::intrusive_ptr<send_queue> sends;    ///< The same.
   std::shared_ptr<node_clock> clock;       ///< Shared by the partitions of the node. Null: the partition makes its own.
   std::shared_ptr<awake_partitions> sleep; ///< The same.
   wal_writer writer;                       ///< Gets all writes of this partition.

@@ -75,6 +75,38 @@ private:
   caf::actor next_;
 };
 
+/// Has two open requests, and takes the answer to the first one by the short way.
+class asker : public cafx::busy_actor<caf::event_based_actor> {
+public:
+  asker(caf::actor_config& config, notes* to) : busy_actor{config}, to_{to} {}
+
+  caf::behavior make_behavior() override {
+    auto handler = cafx::answer_behavior([this](cafx::message_content* answer, const caf::error&) {
+      to_->seen.push_back(answer != nullptr ? answer->get_as<word>(0).text : "error");
+    });
+    for (auto& id : ids) {
+      id = new_request_id(caf::message_priority::normal);
+      add_multiplexed_response_handler(id.response_id(), handler);
+    }
+    return {[](const word&) {}};
+  }
+
+  std::array<caf::message_id, 2> ids;
+
+private:
+  bool take_frequent(cafx::next_message& next) override {
+    CAF_CHECK(next.request<word>() == nullptr);
+    const auto* answer = next.take_answer<word>(*this, ids[0]);
+    if (answer != nullptr) {
+      to_->seen.push_back(answer->text);
+      ++to_->direct;
+    }
+    return answer != nullptr;
+  }
+
+  notes* to_;
+};
+
 struct busy_config : caf::actor_system_config {
   busy_config() {
     testing::use_virtual_time(*this);
@@ -95,6 +127,15 @@ struct busy_fixture {
     });
     scheduler.settle();
     return *outcome;
+  }
+
+  /// Sends answers to the requests of a new `asker`, by their positions.
+  void answer_asker(const std::vector<std::pair<std::size_t, caf::message>>& answers) {
+    auto to = caf::actor_cast<caf::strong_actor_ptr>(system.spawn<asker>(&first));
+    scheduler.settle();
+    for (const auto& [position, content] : answers)
+      cafx::enqueue(to, nullptr, content, nullptr, static_cast<asker*>(to->get())->ids.at(position).response_id());
+    scheduler.settle();
   }
 
   notes first;
@@ -149,6 +190,19 @@ CAF_TEST(an actor that quits handles no further message) {
 CAF_TEST(an exception answers the request and ends only its actor) {
   CAF_CHECK_EQUAL(answer_to("throw"), "error");
   CAF_CHECK(first.ended && !second.ended);
+}
+
+CAF_TEST(each request takes only its own answer and only once) {
+  auto say = [](const char* text) { return caf::make_message(word{text}); };
+  answer_asker({{1, say("other")}, {0, say("own")}, {0, say("again")}});
+  CAF_CHECK_EQUAL(first.seen, (texts{"other", "own"}));
+  CAF_CHECK_EQUAL(first.direct, cafx::major_version == 0 ? 1u : 0u);
+}
+
+CAF_TEST(an error goes to the handler of the request and closes it) {
+  answer_asker(
+    {{0, caf::make_message(caf::make_error(caf::sec::runtime_error))}, {0, caf::make_message(word{"late"})}});
+  CAF_CHECK_EQUAL(first.seen, texts{"error"});
 }
 
 CAF_TEST(each message has its own time) {

@@ -4,4 +4,4 @@ kommander_tests(partition SOURCES stale_goal_filter_test.cpp append_batcher_test
                 LINK kommander_core)
 kommander_tests(allocations SOURCES allocations_test.cpp ../support/allocation.cpp ../../net/codec/message_codec.cpp
                 LINK kommander_core SINGLE_FILES) # the compiler must not inline the counting allocator
-kommander_tests(awake_partitions SOURCES awake_partitions_test.cpp)
+kommander_tests(awake_partitions SOURCES awake_partitions_test.cpp round_queues_test.cpp)

@@ -72,6 +72,8 @@ partition_parts node_impl::parts_of(partition_id id, recovered_partition found, 
   parts.proposals = std::make_shared<budget_share>(queued_);
   parts.writes = std::make_shared<budget_share>(writing_);
   parts.links = parts_.links;
+  parts.runs = runs_;
+  parts.sends = sends_;
   parts.clock = clock_;
   parts.sleep = awake_;
   parts.writer = writer_of(id);

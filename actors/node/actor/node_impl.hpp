@@ -378,6 +378,8 @@ private:
   std::shared_ptr<slow_operation_log> slow_commits_;
   std::shared_ptr<node_clock> clock_; ///< Source of the tickets of all partitions.
   std::shared_ptr<awake_partitions> awake_;
+  caf::intrusive_ptr<run_queue> runs_;
+  caf::intrusive_ptr<send_queue> sends_;
   std::shared_ptr<node_budget> queued_;   ///< Budget for unanswered proposals.
   std::shared_ptr<node_budget> writing_;  ///< Budget for entries on their way to the disk.
   std::map<node_id, endpoint> found_;     ///< Contacts of the discovery.

@@ -137,10 +137,20 @@ void partition_impl::deliver_batch(delivery_batch batch) {
   delivered_at_ = now();
   if (batch.entries.front().kind == entry_kind::control)
     return deliver_step(batch.entries.front());
-  auto taken = [this](const applied& reply) { on_applied(reply); };
-  auto refused = [this](const caf::error& reason) { on_apply_error(reason); };
-  ask<applied>(parts_.machine.plain, apply_entries{partition_, std::move(batch.entries), batch.restore}, taken,
-               refused);
+  ask_to_apply({partition_, std::move(batch.entries), batch.restore});
+}
+
+/// Like `ask`, but allocates only the message, because each round comes here. `take_frequent` takes most answers.
+void partition_impl::ask_to_apply(apply_entries request) {
+  if (!apply_handler_)
+    apply_handler_ =
+      cafx::answer_behavior(machine_handler<applied>([this](const applied& reply) { on_applied(reply); },
+                                                     [this](const caf::error& reason) { on_apply_error(reason); }));
+  note_question();
+  apply_request_ = new_request_id(caf::message_priority::normal);
+  add_multiplexed_response_handler(apply_request_.response_id(), apply_handler_);
+  caf::actor_cast<caf::abstract_actor*>(parts_.machine.plain)
+    ->enqueue(cafx::make_element(*this, apply_request_, std::move(request)), detail::turn::context_for(*this));
 }
 
 void partition_impl::on_applied(const applied& reply) {

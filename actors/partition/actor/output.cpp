@@ -107,20 +107,7 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
     if (auto* reply = std::get_if<heartbeat_reply>(&message.body); reply != nullptr && partition_)
       reply->machine_hangs = reply->machine_hangs || halt_ || !restored();
   }
-  auto links = parts_.links->get();
-  while (!messages.empty()) {
-    auto peer = messages.front().to;
-    auto is_for_peer = [peer](const raft_message& message) { return message.to == peer; };
-    std::vector<raft_message> batch;
-    if (std::ranges::all_of(messages, is_for_peer))
-      batch.swap(messages);
-    for (auto& message : messages)
-      if (is_for_peer(message))
-        batch.push_back(std::move(message));
-    std::erase_if(messages, is_for_peer);
-    if (auto found = links->find(without_disk(peer)); found != links->end())
-      send(found->second.link, link_send{std::move(batch)});
-  }
+  parts_.sends->send(std::move(messages));
 }
 
 void partition_impl::report() {

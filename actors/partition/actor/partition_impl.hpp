@@ -49,6 +49,12 @@ public:
 
   resume_result resume(cafx::execution_context* context, std::size_t messages_max) override;
 
+  using prompt_actor::enqueue;
+
+  cafx::enqueue_result enqueue(caf::mailbox_element_ptr message, cafx::execution_context*) override {
+    return prompt_actor::enqueue(std::move(message), runs_.get());
+  }
+
   /// Answers all callers, whatever the reason of the end.
   void on_exit() override;
 
@@ -224,19 +230,35 @@ private:
   /// Sends a question to the state machine, and passes the answer to one of the functions.
   template <class Answer, class Machine, class Question, class OnAnswer, class OnError>
   void ask(const Machine& machine, Question question, OnAnswer on_answer, OnError on_error) {
+    static_assert(cafx::accepts<Machine, Question>);
+    note_question();
+    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(question)),
+                         machine_handler<Answer>(std::move(on_answer), std::move(on_error)));
+  }
+
+  template <class Answer, class OnAnswer, class OnError>
+  cafx::answer_handler machine_handler(OnAnswer on_answer, OnError on_error) {
+    return [=, this](cafx::message_content* content, const caf::error& reason) mutable {
+      on_machine_answer([&] {
+        if (content != nullptr && content->match_elements<Answer>())
+          on_answer(content->get_as<Answer>(0));
+        else
+          on_error(content == nullptr ? reason : caf::make_error(caf::sec::unexpected_response));
+      });
+    };
+  }
+
+  template <class Handle>
+  void on_machine_answer(Handle handle) {
+    auto is_back = machine_answered();
+    handle();
+    if (is_back) // entries have waited, whatever the question was
+      after_delivery();
+  }
+
+  void note_question() {
     if (open_questions_++ == 0)
       machine_answered_at_ = now();
-    static_assert(cafx::accepts<Machine, Question>);
-    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(machine), caf::make_message(std::move(question)),
-                         [=, this](cafx::message_content* content, const caf::error& reason) mutable {
-                           auto is_back = machine_answered();
-                           if (content != nullptr && content->match_elements<Answer>())
-                             on_answer(content->get_as<Answer>(0));
-                           else
-                             on_error(content == nullptr ? reason : caf::make_error(caf::sec::unexpected_response));
-                           if (is_back) // entries have waited, whatever the question was
-                             after_delivery();
-                         });
   }
 
   /// True if the state machine had stopped because of its silence, and continues now.
@@ -250,6 +272,7 @@ private:
   /// Reports the handled index to the core, and sends the next entries to the state machine.
   void after_delivery();
   void deliver_batch(delivery_batch batch);
+  void ask_to_apply(apply_entries request);
   void deliver_step(const entry& step_entry);
   void on_applied(const applied& reply);
   void on_stopped(const applied& reply);
@@ -477,6 +500,7 @@ private:
   void fail(std::string reason);
 
   partition_id partition_;
+  const caf::intrusive_ptr<run_queue> runs_; ///< Senders read it, also after `on_exit` has emptied `parts_`.
   partition_parts parts_;
   std::shared_ptr<spdlog::logger> log_;
   raft_core core_;
@@ -526,7 +550,9 @@ private:
   std::uint64_t ahead_bytes_ = 0;                 ///< Upper bound for the size of the entries that are not applied.
   std::vector<outstanding_entry> outstanding_;    ///< Entries for which the state machine has not answered.
   time_point delivered_at_{};                     ///< Time of the message with these entries.
-  std::string outstanding_type_;                  ///< Type of the first of them …
+  caf::message_id apply_request_;                 ///< Id of the last `apply_entries`.
+  caf::behavior apply_handler_;                   ///< Takes the answers to all of them.
+  std::string outstanding_type_;                  ///< Type of the first outstanding entry …
   hlc_timestamp outstanding_ticket_;              ///< … and its ticket.
   std::pair<hlc_timestamp, log_index> last_skip_; ///< Last entry that was skipped since the start.
   std::optional<machine_halt> halt_;

@@ -113,8 +113,7 @@ void partition_impl::call_successor() {
   called_at_ = now();
   auto links = parts_.links->get();
   for (const auto& [peer, linked] : *links)
-    caf::anon_send(linked.link,
-                   link_send{{{partition_, parts_.options.self, peer, core_.current_term(), heartbeat_reply{}}}});
+    parts_.sends->send({{partition_, parts_.options.self, peer, core_.current_term(), heartbeat_reply{}}});
 }
 
 /// Calls for a new leader with each tick, because messages may be lost.

@@ -9,7 +9,7 @@
 
 namespace kommander::cafx {
 
-/// The next message of an actor, before CAF searches its handler. No other message shares its value.
+/// The next message of an actor, before CAF searches its handler. Only an answer may share its value with other messages.
 class next_message {
 public:
   next_message(caf::mailbox_element_ptr& element, const std::type_info* type, void* value) noexcept
@@ -20,13 +20,21 @@ public:
   /// Returns the value if it is a `T`, or null. Its handler must make a promise, or pass the message on.
   template <class T>
   [[nodiscard]] T* request() const noexcept {
-    return type_ == &typeid(T) ? static_cast<T*>(value_) : nullptr;
+    return type_ == &typeid(T) && !element_->mid.is_response() ? static_cast<T*>(value_) : nullptr;
   }
 
   /// Returns the value if it is a `T` and needs no answer, or null.
   template <class T>
   [[nodiscard]] T* notice() const noexcept {
     return element_->mid.is_async() ? request<T>() : nullptr;
+  }
+
+  /// Returns the value if it is a `T` and answers the open request `id` of `self`, or null. With a value, the request is closed
+  /// without a call of its handler.
+  template <class T>
+  [[nodiscard]] const T* take_answer(caf::scheduled_actor& self, caf::message_id id) const {
+    auto is_taken = type_ == &typeid(T) && element_->mid == id.response_id() && forget_request(self, id);
+    return is_taken ? static_cast<const T*>(value_) : nullptr;
   }
 
   /// Like `delegate`, but without a new message. This object and its value are invalid afterwards.

@@ -57,6 +57,12 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
 /// Takes the answer to a request, or null and the error.
 using answer_handler = std::function<void(message_content* answer, const caf::error& why)>;
 
+/// Returns a behavior that gives every answer to `answered`.
+caf::behavior answer_behavior(answer_handler answered);
+
+/// Removes the handler of the request `id` of `self`. False: the request is not open.
+bool forget_request(caf::scheduled_actor& self, caf::message_id id);
+
 /// Gives an error to the handlers of all requests that `self` has sent and that have no answer yet. `quit` would drop them.
 void fail_open_requests(caf::scheduled_actor& self);
 

@@ -11,6 +11,9 @@
 
 namespace kommander::detail {
 
+/// Runs `job` as a scheduler does, and takes over one reference. A job that is not complete goes to `scheduler`.
+void run_job(caf::resumable* job, cafx::execution_context& scheduler, std::size_t messages_max);
+
 /// Collects the `prompt_actor`s that this thread wakes during its lifetime, and runs them at its end. So the thread must
 /// hold no lock then. Within another turn, it has no effect.
 class turn final : public cafx::job_sink {
@@ -25,11 +28,8 @@ public:
   turn(const turn&) = delete;
   ~turn() override;
 
-  /// Returns the turn of this thread, or null.
-  static turn* current() noexcept;
-
-  /// True if the turn may run actors of `system`. A process may have several systems.
-  [[nodiscard]] bool serves(caf::actor_system& system) const noexcept;
+  /// Returns the turn of this thread if it belongs to `system`, or else `other`. A process may have several systems.
+  static cafx::execution_context* current_or(caf::actor_system& system, cafx::execution_context* other) noexcept;
 
   /// Returns the context for a message from `sender` to an actor of the application. Within a turn, that actor wakes only at
   /// its end, and finds the messages of all partitions.
@@ -45,6 +45,7 @@ private:
     std::vector<caf::resumable*> jobs;
   };
 
+  [[nodiscard]] bool serves(caf::actor_system& system) const noexcept;
   void take_job(caf::resumable* job) override;
 
   cafx::execution_context* scheduler_;
@@ -62,8 +63,7 @@ public:
   using Base::enqueue;
 
   cafx::enqueue_result enqueue(caf::mailbox_element_ptr message, cafx::execution_context* from) override {
-    auto* present = turn::current();
-    return Base::enqueue(std::move(message), present != nullptr && present->serves(this->system()) ? present : from);
+    return Base::enqueue(std::move(message), turn::current_or(this->system(), from));
   }
 };
 

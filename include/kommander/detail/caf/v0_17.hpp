@@ -62,6 +62,17 @@ class job_sink : public execution_context {
   virtual void take_job(caf::resumable* job) = 0;
 };
 
+/// Base of work for a scheduler that is no actor.
+class job : public caf::resumable, public caf::ref_counted {
+  void intrusive_ptr_add_ref_impl() final {
+    ref();
+  }
+
+  void intrusive_ptr_release_impl() final {
+    deref();
+  }
+};
+
 /// Buffer of CAF's sockets and serializers.
 using byte_buffer = std::vector<char>;
 
@@ -74,14 +85,19 @@ std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
 }
 
+/// Returns a message of `self` with its place in a mailbox.
+template <class T>
+caf::mailbox_element_ptr make_element(caf::local_actor& self, caf::message_id id, T&& content) {
+  return caf::make_mailbox_element(self.ctrl(), id, {}, std::forward<T>(content));
+}
+
 /// Fulfils a promise of `self`. CAF would allocate the answer and its place in the mailbox separately.
 template <class T>
 void deliver(caf::local_actor& self, caf::typed_response_promise<T>& typed, T&& answer) {
   caf::response_promise& promise = typed;
   if (!promise.source() || !promise.stages().empty())
     return void(typed.deliver(std::move(answer)));
-  promise.source()->get()->enqueue(
-    caf::make_mailbox_element(self.ctrl(), promise.id().response_id(), {}, std::move(answer)), self.context());
+  promise.source()->get()->enqueue(make_element(self, promise.id().response_id(), std::move(answer)), self.context());
   promise = caf::response_promise{};
 }
 

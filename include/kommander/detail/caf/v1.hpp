@@ -57,6 +57,16 @@ class job_sink : public execution_context {
   virtual void take_job(caf::resumable* job) = 0;
 };
 
+class job : public caf::resumable, public caf::ref_counted {
+  void ref_resumable() const noexcept final {
+    ref();
+  }
+
+  void deref_resumable() const noexcept final {
+    deref();
+  }
+};
+
 using byte_buffer = caf::byte_buffer;
 
 using message_content = caf::message;
@@ -64,6 +74,11 @@ using message_content = caf::message;
 template <class T>
 std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{std::move(received.get_mutable_as<T>(0))} : std::nullopt;
+}
+
+template <class T>
+caf::mailbox_element_ptr make_element(caf::local_actor& self, caf::message_id id, T&& content) {
+  return caf::make_mailbox_element(self.ctrl(), id, std::forward<T>(content));
 }
 
 template <class T>
