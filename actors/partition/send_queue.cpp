@@ -7,6 +7,7 @@ namespace kommander {
 void send_queue::send(std::vector<raft_message>&& messages) {
   auto* turn = detail::turn::current_or(system_, nullptr);
   std::unique_lock guard{mutex_};
+  // A turn runs this job itself, once. Without a turn, waiting messages mean that the job is scheduled already.
   auto needs_job = turn != nullptr ? !std::exchange(is_in_turn_, true) : waiting_.empty();
   for (auto& message : messages) {
     auto peer = without_disk(message.to);

@@ -150,7 +150,7 @@ void release_body(std::vector<raft_message>& messages, const bytes& body, body_b
       sum += next.payload.size();
     if (sum == 0 || sum >= body.size() / 4)
       continue;
-    if (budget != nullptr && std::exchange(budget, nullptr)->try_take(body))
+    if (budget != nullptr && std::exchange(budget, nullptr)->try_take(body)) // one try for each body
       return;
     copy_payloads(*append, sum);
   }
