@@ -44,17 +44,24 @@ partition_impl::partition_impl(caf::actor_config& cfg, partition_parts parts)
     partition_{parts.options.partition},
     runs_{parts.runs},
     parts_{std::move(parts)},
-    log_{component_logger("partition")},
+    log_{parts_.lines ? parts_.lines : std::make_shared<crowd_log>(component_logger("partition"))},
     core_{parts_.options, raft_core_start{.recovered = parts_.recovered,
                                           .applied = kept_index(parts_.recovered),
                                           .now = now(),
                                           .seed = parts_.seed,
                                           .incomplete = parts_.incomplete,
                                           .verify = true,
-                                          .question_base = wall_milliseconds() * 1000}},
+                                          .question_base = wall_milliseconds() * 1000,
+                                          .awaits_machine = static_cast<bool>(parts_.machine.full)}},
     delivery_{kept_state_of(parts_), parts_.recovered.commit, parts_.recovered.last},
     compaction_{parts_.compaction,
                 {parts_.recovered.boundary.index, kept_index(parts_.recovered), delivery_.state().checkpoint(), {}}},
+    turns_{parts_.snapshots, !partition_, // all other partitions wait for the map
+           [self = caf::weak_actor_ptr{ctrl()}] {
+             if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(self))
+               caf::anon_send(caf::actor_cast<partition_actor>(alive), snapshot_turn{});
+           }},
+    tail_{parts_.tail, parts_.tails},
     batcher_{parts_.options.append_bytes_max},
     deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max},
     disk_{parts_.disk_stall_timeout},
@@ -80,6 +87,7 @@ partition_impl::behavior_type partition_impl::make_behavior() {
   monitor(parts_.machine.plain);
   parts_.sleep->wake(partition_, caf::weak_actor_ptr{ctrl()}, tick_pending_);
   core_.step(maintenance_input{std::move(parts_.maintenance)});
+  pace_.wake(now());
   core_.tick(now());
   publish_map();
   start_delivery();
@@ -92,6 +100,7 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](const batch_tick&) { on_batch_tick(); },
     [this](const partition_tick&) { on_tick(); },
     [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
+    [this](const disk_worsened&) { on_disk_worsened(); },
     [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
     [this](const ticket_alarm&) { on_ticket_alarm(); },
     [this](wal_read_done& x) { on_read(x); },
@@ -124,6 +133,11 @@ partition_impl::behavior_type partition_impl::make_behavior() {
     [this](const release& x) { return on_release(x); },
     [this](const wal_compacted& x) { on_compacted(x); },
     [this](const copy_state& x) { return on_copy_state(x); },
+    [this](const snapshot_turn&) {
+      if (works())
+        continue_exports();
+      stepped(may_push() ? 1 : 0);
+    },
     [this](const end_copy& x) { on_end_copy(x); },
     [this](const copy_log& x) { return on_copy_log(x); },
   };
@@ -167,14 +181,13 @@ void partition_impl::on_exit() {
   if (!parts_.sleep)
     return; // the second call
   answer_all(status::replication_failed, "the partition has ended on this node; the entries may still be committed");
-  end_range_export();
-  for (auto session : export_.close_all())
-    tell_machine(end_export{partition_, session});
-  abort_import();
+  end_transfers();
   if (core_.is_leader() && core_.is_quiesced() && !was_removed_)
     call_successor();
   parts_.sends->flush(); // the node may end its links next
   parts_.sleep->remove(partition_);
+  if (auto next = pace_.follow(election_stage::none, now()).next)
+    parts_.sleep->tick(*next);
   parts_ = partition_parts{};
 }
 
@@ -192,7 +205,9 @@ void partition_impl::on_messages(const peer_messages& received) {
     if (core_.unknown_senders_rejected() != rejected)
       log_unknown_sender(message.from);
     else if (const auto* beat = std::get_if<heartbeat>(&message.body))
-      note_snapshot_required(beat->snapshot_required);
+      note_heartbeat(*beat);
+    else if (const auto* answer = std::get_if<snapshot_reply>(&message.body); answer != nullptr && core_.is_leader())
+      note_snapshot_reply(message.from, *answer);
     else if (const auto* reply = std::get_if<heartbeat_reply>(&message.body); reply != nullptr && halt_)
       note_working_voter(message.from, *reply);
     if (core_.leader_id() == message.from && core_.current_term() == message.term) {
@@ -220,7 +235,8 @@ void partition_impl::on_tick() {
       call_successor();
     return;
   }
-  core_.tick(now());
+  core_.tick(now(), pace_.tick(now()));
+  pace_election();
   last_at_tick_before_ = std::exchange(last_at_tick_, core_.log().last());
   if (core_.is_quiesced())
     for (auto peer : relied_on())
@@ -232,6 +248,11 @@ void partition_impl::on_tick() {
     step(disk_probe_input{});
   watch_machine();
   watch_for_hang();
+  watch_room();
+  choose_tail();
+  watch_snapshots();
+  compaction_.look(now());
+  compact();
   report_missing();
   if (last_at_tick_ == last_at_tick_before_)
     release_memory();
@@ -249,7 +270,7 @@ void partition_impl::on_batch_tick() {
 void partition_impl::on_written(const wal_written& written) {
   if (written.failure.empty())
     last_durable_ = written.sequence;
-  if (auto took = disk_.ended(written.sequence, now()))
+  if (auto took = disk_.ended(written.sequence, pace_.own_time(now())))
     batcher_.write_took(*took);
   storing_ = false;
   if (stopping_)
@@ -261,9 +282,9 @@ void partition_impl::on_written(const wal_written& written) {
 }
 
 void partition_impl::watch_disk() {
-  if (!disk_.look(now()))
+  if (!disk_.look(pace_.own_time(now())))
     return;
-  auto took = std::chrono::duration_cast<std::chrono::milliseconds>(disk_.slowest(now()));
+  auto took = std::chrono::duration_cast<std::chrono::milliseconds>(disk_.slowest(pace_.own_time(now())));
   if (!disk_.stalled())
     log_->info("partition {}: the disk is fast enough again", partition_.value());
   else if (core_.is_leader())
@@ -276,10 +297,10 @@ void partition_impl::watch_disk() {
 }
 
 void partition_impl::watch_for_hang() {
-  if (!machine_.look(core_.applied_index(), core_.commit_index(), now()))
+  if (!machine_.look(core_.applied_index(), core_.commit_index(), pace_.own_time(now())))
     return;
   if (machine_.hangs()) {
-    auto waits = std::chrono::duration_cast<std::chrono::milliseconds>(machine_.waits(now()));
+    auto waits = std::chrono::duration_cast<std::chrono::milliseconds>(machine_.waits(pace_.own_time(now())));
     auto reason = "the state machine has not answered for " + std::to_string(waits.count())
                   + " ms; this node does not lead while the state machine of another node answers";
     log_->warn("partition {}: {}", partition_.value(), reason);
@@ -296,6 +317,9 @@ void partition_impl::on_read(wal_read_done& found) {
   if (works() && !found.failure.empty())
     log_->error("partition {}: entries from {} could not be read: {}", partition_.value(), found.first.value(),
                 found.failure);
+  if (found.peer && !found.failure.empty())
+    watch_.note_problem(found.peer, "the leader cannot read the entries from " + to_string(found.first)
+                                      + " on: " + found.failure);
   on_input(entries_read_input{found.peer, std::move(found.entries)});
 }
 
@@ -366,7 +390,8 @@ read_result partition_impl::read_result_of(const core_reply& reply, const read_p
   return {reply.code, reply.index, leader_info(),
           waits_for_machine ? "the state machine of partition " + to_string(partition_)
                                 + " has not applied the entries before this read in time; repeat the read"
-                            : explain_read(reply.code, partition_) + hint_for(reply.code)};
+                            : explain_read(reply.code, partition_, parts_.options.waiting_reads_max)
+                                + hint_for(reply.code)};
 }
 
 /// Returns the end of an error: the leader to ask, and the members that do not answer, if they may be the cause.
@@ -379,6 +404,10 @@ std::string partition_impl::hint_for(status code) const {
 }
 
 std::string partition_impl::explain_now(status code) const {
+  if (code == status::proposal_queue_full)
+    return explain(code, partition_) + " (proposal_queue_entries_max is "
+           + std::to_string(parts_.options.proposal_queue_entries_max) + ", proposal_queue_bytes_max is "
+           + std::to_string(parts_.options.proposal_queue_bytes_max) + ")";
   return code == status::success ? std::string{} : explain(code, partition_) + hint_for(code);
 }
 
@@ -394,7 +423,8 @@ propose_result partition_impl::result_of(const core_reply& reply) {
               + ", but the state machine of this node has not applied it in time"};
   if (!outcome)
     return {reply.code, reply.ticket, reply.index, leader_info(), explain_now(reply.code)};
-  return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason)};
+  return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason),
+          outcome->first_sequence};
 }
 
 /// Comes before the answers, because their callers may propose again at once.
@@ -461,7 +491,9 @@ void partition_impl::fail(std::string reason) {
     return;
   failure_ = std::move(reason);
   answer_all(status::storage_failed, failure_);
+  end_transfers();
   tell(partition_failed{partition_, failure_});
+  pace_election();
   begin_calls();
 }
 

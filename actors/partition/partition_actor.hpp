@@ -8,13 +8,18 @@
 #include <memory>
 #include <vector>
 
+#include "actors/common/disk_state.hpp"
 #include "actors/common/node_budget.hpp"
 #include "actors/common/node_clock.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/partition/compaction_core.hpp"
+#include "actors/partition/crowd_log.hpp"
 #include "actors/partition/leadership.hpp"
+#include "actors/partition/node_pace.hpp"
+#include "actors/partition/log_tail.hpp"
 #include "actors/partition/run_queue.hpp"
 #include "actors/partition/send_queue.hpp"
+#include "actors/partition/snapshot_gate.hpp"
 #include "actors/peers/node_directory.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
@@ -70,6 +75,9 @@ struct peer_suspected {
   node_id peer;
 };
 
+/// A disk of this node has become low or full.
+struct disk_worsened {};
+
 /// Other members are in maintenance now. Also a part of `partition_parts`.
 struct maintenance_changed {
   std::shared_ptr<const std::vector<node_id>> nodes; ///< Members in maintenance, ascending.
@@ -77,6 +85,9 @@ struct maintenance_changed {
 
 /// The partition's message to itself: a ticket may have expired.
 struct ticket_alarm {};
+
+/// A snapshot may continue: it has a place at the `snapshot_gate`, or the time for its next part has come.
+struct snapshot_turn {};
 
 /// Ends the partition after its callers have their answers and its current writes are complete.
 struct partition_stop {
@@ -91,9 +102,9 @@ using partition_actor =
               operation_result(retain), operation_result(release), control_result(control_proposal),
               range_part(range_export), group_report(group_request), control_result(handover_request),
               partition_status(get_partition_status), query_result(query), void(peer_messages), void(partition_tick),
-              void(peer_suspected), void(maintenance_changed), void(ticket_alarm), void(partition_stop),
+              void(peer_suspected), void(disk_worsened), void(maintenance_changed), void(ticket_alarm), void(partition_stop),
               void(wal_written), void(wal_compacted), void(wal_read_done), void(batch_tick), state_part(copy_state),
-              void(end_copy), log_part(copy_log)>;
+              void(end_copy), void(snapshot_turn), log_part(copy_log)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -108,6 +119,9 @@ struct partition_parts {
   std::vector<node_id> maintenance; ///< Members in maintenance, ascending.
   std::size_t payload_bytes_max = 0;
   compaction_options compaction;
+  tail_options tail;
+  std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{}); ///< Shared by the partitions.
+  std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0); ///< The same.
   std::size_t undecided_proposals_max = 0;
   std::size_t undecided_bytes_max = 0;
   duration disk_stall_timeout{0};
@@ -116,11 +130,14 @@ struct partition_parts {
   std::shared_ptr<node_counters> counters; ///< Shared by the partitions of the node. Null: the partition makes its own.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition returns the charge.
   std::shared_ptr<budget_share> writes;    ///< Entries on their way to the disk.
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>(); ///< Shared by the partitions of the node.
   std::shared_ptr<const node_directory> links;
   caf::intrusive_ptr<run_queue> runs;      ///< Shared by the partitions of the node.
   caf::intrusive_ptr<send_queue> sends;    ///< The same.
   std::shared_ptr<node_clock> clock;       ///< Shared by the partitions of the node. Null: the partition makes its own.
   std::shared_ptr<awake_partitions> sleep; ///< The same.
+  std::shared_ptr<node_pace> pace;         ///< The same.
+  std::shared_ptr<crowd_log> lines;        ///< The same.
   wal_writer writer;                       ///< Gets all writes of this partition.
   wal_reader reader;
   machine_handle machine;
@@ -168,3 +185,5 @@ KOMMANDER_LOCAL_MESSAGE(20'382, kommander::maintenance_changed)
 KOMMANDER_LOCAL_MESSAGE(20'383, kommander::ticket_alarm)
 KOMMANDER_LOCAL_MESSAGE(20'384, kommander::partition_stop)
 KOMMANDER_LOCAL_MESSAGE(20'385, kommander::delivery_tick)
+KOMMANDER_LOCAL_MESSAGE(20'456, kommander::disk_worsened)
+KOMMANDER_LOCAL_MESSAGE(20'397, kommander::snapshot_turn)

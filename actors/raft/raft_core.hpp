@@ -27,6 +27,7 @@
 #include "actors/raft/quorum.hpp"
 #include "actors/raft/raft_log.hpp"
 #include "actors/raft/read_queue.hpp"
+#include "actors/raft/replica_doubts.hpp"
 #include "actors/raft/roles.hpp"
 #include "actors/raft/snapshot_receiver.hpp"
 #include "actors/raft/snapshot_sender.hpp"
@@ -58,6 +59,7 @@ struct raft_core_options {
   duration election_timeout_max = std::chrono::milliseconds{4000};
   bool pre_vote = true;
   bool check_quorum = true;
+  bool paced = false; ///< True if an election after a pre-vote waits for `election_permit_input`.
   duration proposal_timeout = std::chrono::milliseconds{10000};
   std::size_t proposal_queue_entries_max = 2048;
   std::size_t proposal_queue_bytes_max = std::size_t{16} << 20;
@@ -116,6 +118,9 @@ struct entries_read_input {
 struct disk_input {
   bool stalled = false;
 };
+
+/// The node has room for the election of a core that `awaits_permit`.
+struct election_permit_input {};
 
 /// Asks for a write that changes nothing, to measure a stalled disk.
 struct disk_probe_input {};
@@ -246,6 +251,7 @@ struct raft_core_start {
   /// Read requests to leaders are numbered from here. Must be far above the value of each earlier start of this
   /// replica, for example the wall clock in microseconds. Otherwise, a late answer could match a new request.
   std::uint64_t question_base = 0;
+  bool awaits_machine = false; ///< True if the replica votes only after a `machine_holds_input` or a `machine_input`.
 };
 
 class raft_core {
@@ -264,6 +270,7 @@ public:
   void step(const skip_input& input);
   void step(const read_input& input);
   void step(const peer_suspected_input& input);
+  void step(const election_permit_input& input);
   void step(const disk_input& input);
   void step(const disk_probe_input& input);
   void step(const machine_input& input);
@@ -274,11 +281,13 @@ public:
   void step(const snapshot_stored_input& input);
   void step(const snapshot_imported_input& input);
   void step(const machine_holds_input& input);
+  void step(const jump_input& input);
   void step(const compact_input& input);
 
   /// Advances the time, which never goes back. A step above an election timeout counts as a pause of the process:
-  /// timers restart, and a leader that may have been replaced steps down.
-  void tick(time_point now);
+  /// timers restart, and a leader that may have been replaced steps down. `behind`: the part of the step in which the
+  /// core waited for other work of its node. Messages of peers waited as well, so it counts against no peer.
+  void tick(time_point now, duration behind = {});
 
   /// Returns the work since the last call.
   ///
@@ -313,8 +322,11 @@ public:
   /// True if this replica is quarantined, because its log may lack acknowledged entries. It neither votes nor
   /// campaigns.
   [[nodiscard]] bool is_quarantined() const noexcept;
+  [[nodiscard]] bool is_unconfirmed() const noexcept; ///< See `hard_state::unconfirmed`.
+  [[nodiscard]] const replica_doubts& doubts() const noexcept;
   /// True if the node is in maintenance, as far as this core knows.
   [[nodiscard]] bool is_in_maintenance(node_id node) const noexcept;
+  [[nodiscard]] bool awaits_permit() const noexcept; ///< True if it has won a pre-vote, and is `paced`.
   /// Voters that have not answered this candidate.
   [[nodiscard]] std::vector<node_id> awaited() const;
   /// True if the core is quiescent; see raft_core_quiescence.cpp.
@@ -371,15 +383,6 @@ private:
     [[nodiscard]] bool is_impaired() const noexcept {
       return stalled || machine_hangs;
     }
-  };
-
-  /// Request to the leader, of a quarantined replica or of one that has just started.
-  struct quarantine_state {
-    std::uint64_t nonce = 0;
-    bool settled = true;   ///< True if no request is necessary.
-    time_point asked{};    ///< Time of the last request.
-    raft_term leader_term; ///< Term of the leader that has reported `target`.
-    log_index target;      ///< End of that leader's log.
   };
 
   /// Change of the configuration with a waiting caller.
@@ -452,6 +455,7 @@ private:
   void on(const raft_message& message, const timeout_now& request);
   void tick_leader(leader& self);
   void absorb_pause();
+  void delay_timers(duration behind);
 
   // -- raft_core_quarantine.cpp -----------------------------------------------------------------------------------
 
@@ -466,6 +470,7 @@ private:
   void on(const raft_message& message, const catch_up_request& request);
   void on(const raft_message& message, const catch_up_reply& reply);
   void settle_quarantine();
+  void settle_doubts();
 
   // -- raft_core_replication.cpp ----------------------------------------------------------------------------------
 
@@ -557,7 +562,6 @@ private:
   log_index commit_;
   log_index applied_;       ///< Last entry applied by the state machine.
   log_index apply_sent_;    ///< Last entry sent to the state machine.
-  log_index machine_holds_; ///< Last entry that the state machine already had at the start. 0: none.
   bool apply_reading_ = false;
   bool apply_read_failed_ = false;
 
@@ -570,6 +574,7 @@ private:
   lazy_deque<held_message> held_;
 
   quarantine_state quarantine_;
+  replica_doubts doubts_;
   disk_state disk_;
   std::vector<node_id> maintenance_;  ///< Members in maintenance, ascending.
   std::uint64_t unknown_senders_ = 0; ///< Number of rejected messages.

@@ -285,10 +285,23 @@ void raft_core::count_votes() {
   auto result = votes != nullptr ? tally(group(), votes->granted, votes->refused) : vote_result::pending;
   if (result == vote_result::lost)
     become_follower(state_.current_term, node_id{});
-  else if (result == vote_result::won && std::holds_alternative<pre_candidate>(role_))
-    start_election(false);
-  else if (result == vote_result::won)
+  else if (result == vote_result::won && !std::holds_alternative<pre_candidate>(role_))
     become_leader();
+  else if (result == vote_result::won && options_.paced)
+    std::get<pre_candidate>(role_).has_won = true;
+  else if (result == vote_result::won)
+    start_election(false);
+}
+
+bool raft_core::awaits_permit() const noexcept {
+  const auto* self = std::get_if<pre_candidate>(&role_);
+  return self != nullptr && self->has_won;
+}
+
+/// The wait equals a delay of the last answer to the pre-vote, so it changes no guarantee.
+void raft_core::step(const election_permit_input&) {
+  if (awaits_permit())
+    start_election(false);
 }
 
 // -- messages -----------------------------------------------------------------------------------------------------
@@ -297,6 +310,7 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
   if (request.pre_vote) {
     // Granted only for a new term, and to a log that could win (thesis, section 9.6).
     auto grants = !is_quarantined() && message.term > state_.current_term && log_.is_up_to_date(request.last);
+    grants = grants && doubts_.permit(request.last);
     send(message.from, grants ? message.term : state_.current_term, vote_reply{true, grants});
     // The early candidate may lack the last entries of the lost leader. This follower then takes its place.
     auto* self = std::get_if<follower>(&role_);
@@ -307,6 +321,7 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
   // One vote per term (Raft paper, section 5.2; design rule 1).
   auto may_vote = state_.voted_for == message.from || (!state_.voted_for && !leader_id());
   auto grants = may_vote && !is_quarantined() && log_.is_up_to_date(request.last);
+  grants = grants && doubts_.permit(request.last);
   if (grants) {
     auto is_repeated = state_.voted_for == message.from;
     if (!is_repeated)
@@ -346,11 +361,13 @@ void raft_core::campaign_as_successor() {
 
 // -- time ---------------------------------------------------------------------------------------------------------
 
-void raft_core::tick(time_point now) {
+void raft_core::tick(time_point now, duration behind) {
   if (has_failed() || now < now_)
     return;
-  auto paused = now - now_ > options_.election_timeout_min;
+  auto paused = now - now_ - behind > options_.election_timeout_min;
   now_ = now;
+  if (behind > duration{0})
+    delay_timers(behind);
   if (paused && !is_quiesced()) // a quiescent core receives no ticks
     absorb_pause();
   apply_read_failed_ = false;
@@ -365,6 +382,17 @@ void raft_core::tick(time_point now) {
     campaign();
   if (leader_id() && now_ >= next_question())
     ask_leader();
+}
+
+void raft_core::delay_timers(duration behind) {
+  auto delay = [&](time_point& start) { start = std::min(start + behind, now_); };
+  delay(disk_.leader_heard);
+  if (auto* self = std::get_if<follower>(&role_))
+    delay(self->last_contact);
+  else if (auto* votes = ballot_of(role_))
+    delay(votes->started);
+  else if (auto* leads = std::get_if<leader>(&role_))
+    delay(leads->last_quorum_check);
 }
 
 void raft_core::absorb_pause() {
@@ -404,7 +432,7 @@ time_point raft_core::next_deadline() const noexcept {
 }
 
 time_point raft_core::role_deadline() const noexcept {
-  if (is_quiesced())
+  if (is_quiesced() || awaits_permit())
     return time_point::max();
   if (is_quarantined())
     return quarantine_.asked + options_.heartbeat_interval;

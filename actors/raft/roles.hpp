@@ -31,7 +31,9 @@ struct ballot {
 };
 
 /// Asks whether it would win an election, without a new term (thesis, section 9.6).
-struct pre_candidate : ballot {};
+struct pre_candidate : ballot {
+  bool has_won = false; ///< True if the election only waits for its permit.
+};
 
 /// Requests votes in its own new term.
 struct candidate : ballot {

@@ -27,6 +27,7 @@ public:
   void wake(partition_id partition, caf::weak_actor_ptr actor, tick_flag told) {
     std::lock_guard guard{mutex_};
     awake_.insert_or_assign(partition, awake_partition{std::move(actor), std::move(told)});
+    resting_.erase(partition);
   }
 
   /// Ends the ticks for `partition`. False if a node in `relies_on` is suspected: the partition then stays awake.
@@ -38,10 +39,27 @@ public:
     return true;
   }
 
+  /// Notes that a quiesced partition has no problem, so that a brief status need not ask it.
+  void rest(const resting_replica& replica) {
+    std::lock_guard guard{mutex_};
+    resting_.insert_or_assign(replica.partition, replica);
+  }
+
+  /// Returns these partitions, ascending.
+  [[nodiscard]] std::vector<resting_replica> resting() const {
+    std::lock_guard guard{mutex_};
+    std::vector<resting_replica> result;
+    result.reserve(resting_.size());
+    for (const auto& [id, replica] : resting_)
+      result.push_back(replica);
+    return result;
+  }
+
   /// Ends the ticks for a partition that has ended.
   void remove(partition_id partition) {
     std::lock_guard guard{mutex_};
     awake_.erase(partition);
+    resting_.erase(partition);
   }
 
   [[nodiscard]] bool is_awake(partition_id partition) const {
@@ -64,6 +82,16 @@ public:
           }
     }
     for (const auto& actor : all)
+      caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(actor), partition_tick{});
+  }
+
+  /// Sends a tick to one partition, if it is awake.
+  void tick(partition_id id) const {
+    std::unique_lock guard{mutex_};
+    auto found = awake_.find(id);
+    auto actor = found != awake_.end() ? caf::actor_cast<caf::strong_actor_ptr>(found->second.actor) : nullptr;
+    guard.unlock();
+    if (actor)
       caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(actor), partition_tick{});
   }
 
@@ -102,6 +130,7 @@ private:
 
   mutable std::mutex mutex_; ///< Guards the following fields.
   std::map<partition_id, awake_partition> awake_;
+  std::map<partition_id, resting_replica> resting_;
   std::vector<partition_id> gathering_;
   liveness_view_ptr view_; ///< Null: unknown.
 };

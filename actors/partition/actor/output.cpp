@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "actors/partition/actor/partition_impl.hpp"
+#include "actors/partition/quarantine_text.hpp"
 
 namespace kommander {
 
@@ -82,7 +83,7 @@ void partition_impl::write(raft_output& out) {
     return;
   last_written_ = out.write;
   auto at = now();
-  disk_.began(out.write, at);
+  disk_.began(out.write, pace_.own_time(at));
   batcher_.wrote(at);
   // The hint covers only delivered entries, because a restart must deliver the others as new.
   auto delivered = std::min(out.commit, delivery_.handled());
@@ -101,8 +102,12 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
   for (auto& message : messages) {
     if (auto* vote = std::get_if<vote_reply>(&message.body))
       vote->clock = wall_milliseconds();
-    if (auto* beat = std::get_if<heartbeat>(&message.body))
+    if (auto* beat = std::get_if<heartbeat>(&message.body)) {
       beat->snapshot_required = core_.needs_snapshot(message.to) && withholds_snapshots();
+      beat->unneeded = beat->sleep ? beat->commit.index : watch_.unneeded();
+    }
+    if (auto* reply = std::get_if<heartbeat_reply>(&message.body))
+      reply->disk_full = parts_.disk->is_full();
     // As a leader, this replica would refuse proposals. Partition 0 would still serve the map and the roster.
     if (auto* reply = std::get_if<heartbeat_reply>(&message.body); reply != nullptr && partition_)
       reply->machine_hangs = reply->machine_hangs || halt_ || !restored();
@@ -110,7 +115,18 @@ void partition_impl::send_messages(std::vector<raft_message>& messages) {
   parts_.sends->send(std::move(messages));
 }
 
+void partition_impl::pace_election() {
+  auto orders = pace_.follow(works() ? stage_of(core_) : election_stage::none, now());
+  if (orders.next)
+    parts_.sleep->tick(*orders.next);
+  if (!orders.elect)
+    return;
+  step(election_permit_input{});
+  ++inputs_; // a running flush continues with the new term
+}
+
 void partition_impl::report() {
+  pace_election();
   report_quarantine();
   auto campaigns = !core_.is_leader() && !core_.has_failed() && !std::holds_alternative<follower>(core_.role());
   if (!std::exchange(campaigned_, campaigns) && campaigns)
@@ -127,6 +143,9 @@ void partition_impl::report() {
   if (partition_ && halt_)
     current.halted = halt_->reason;
   current.snapshot_required = snapshot_required_ && !core_.is_leader();
+  const auto& groups = core_.configurations();
+  current.votes = groups.current().is_voter(parts_.options.self) && groups.index() <= core_.commit_index();
+  current.restoring = current.restored ? log_index{} : core_.applied_index();
   if (current == reported_)
     return;
   if (current.leader != reported_.leader || current.term != reported_.term) {
@@ -142,13 +161,18 @@ void partition_impl::report() {
   tell(leader_update{partition_, current});
 }
 
+std::string partition_impl::explain_quarantine() const {
+  return quarantine_reason(core_, parts_.recovered.damage, [this](node_id id) { return parts_.links->short_name(id); });
+}
+
+/// The node itself reports a moved log, once for all its partitions.
 void partition_impl::report_quarantine() {
-  if (std::exchange(quarantined_, core_.is_quarantined()) == core_.is_quarantined())
+  auto lacks_entries = core_.is_quarantined() || core_.doubts().machine_index() > core_.log().last();
+  if (std::exchange(quarantined_, lacks_entries) == lacks_entries)
     return;
   if (quarantined_)
-    log_->warn("partition {}: this node's log may lack acknowledged entries (a damaged or older disk); "
-               "this node does not vote until it has caught up with the other nodes",
-               partition_.value());
+    log_->warn("partition {}: this node's log may lack acknowledged entries, so the replica is quarantined: {}",
+               partition_.value(), explain_quarantine());
   else
     log_->info("partition {}: this node's log is complete up to index {}, and it votes", partition_.value(),
                core_.log().last().value());

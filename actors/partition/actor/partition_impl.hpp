@@ -20,6 +20,8 @@
 #include "actors/partition/delivery_core.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/partition/replica_freshness.hpp"
+#include "actors/partition/room_rule.hpp"
+#include "actors/partition/replica_watch.hpp"
 #include "actors/partition/snapshot_stream.hpp"
 #include "actors/partition/stale_goal_filter.hpp"
 #include "actors/partition/voter_clocks.hpp"
@@ -152,6 +154,7 @@ private:
   void on_read(wal_read_done& found);
   void on_stop(const partition_stop& request);
   void continue_stop();
+  void pace_election();
   void watch_disk();
   void watch_for_hang();
   bool works() const noexcept {
@@ -210,6 +213,7 @@ private:
   /// Reports a change of the leadership to the node.
   void report();
   void report_quarantine();
+  [[nodiscard]] std::string explain_quarantine() const;
   void report_missing();
 
   template <class T>
@@ -412,6 +416,7 @@ private:
 
   /// Asks a `full_state_machine` for its durable index. Delivery waits for the answer.
   void start_delivery();
+  void jump_to_machine();
   void on_durable_state(const durable_state& reply, log_index delivered);
   [[nodiscard]] bool is_foreign(std::uint64_t cluster) const;
   void serve_snapshots(raft_output& out);
@@ -433,9 +438,12 @@ private:
   void refuse_import(snapshot_session session, const std::string& why);
   void close_snapshots(const std::vector<snapshot_close>& closed);
   void abort_import();
-  void note_snapshot_required(bool required);
+  void note_heartbeat(const heartbeat& beat);
+  void note_snapshot_reply(node_id peer, const snapshot_reply& reply);
   void log_unknown_sender(node_id sender);
   void describe_snapshot(node_id peer, peer_status& result);
+  void watch_snapshots();
+  void end_transfers();
 
   // -- copies and restored logs -------------------------------------------------------------------------------------
 
@@ -474,6 +482,15 @@ private:
   void deliver_restored(restored_part part);
   void refuse_restored(const std::string& why);
 
+  // -- full disks -------------------------------------------------------------------------------------------------
+
+  [[nodiscard]] room_verdict judge_room() const;
+  [[nodiscard]] std::optional<propose_result> refuse_without_room() const;
+  void on_disk_worsened();
+  void wake_without_room();
+  void watch_room();
+  [[nodiscard]] std::string explain_waiting_machine();
+
   // -- compaction -------------------------------------------------------------------------------------------------
 
   /// Writes the delivered index if the log does not have it. True while this write runs.
@@ -482,6 +499,8 @@ private:
   [[nodiscard]] static std::optional<replicated_state> decode_state(const state_snapshot& stored);
   void observe_state();
   void compact();
+  void choose_tail();
+  void describe_progress(partition_status& result);
   void send_compaction(log_position boundary);
   void on_compacted(const wal_compacted& done);
   caf::result<operation_result> on_retain(const retain& request);
@@ -502,12 +521,16 @@ private:
   partition_id partition_;
   const caf::intrusive_ptr<run_queue> runs_; ///< Senders read it, also after `on_exit` has emptied `parts_`.
   partition_parts parts_;
-  std::shared_ptr<spdlog::logger> log_;
+  std::shared_ptr<crowd_log> log_;
+  partition_pace pace_{partition_, parts_.pace, parts_.options.heartbeat_interval, parts_.options.election_timeout_min};
   raft_core core_;
   delivery_core delivery_;
   compaction_core compaction_;
   snapshot_export export_;
   snapshot_import import_;
+  snapshot_turns turns_;
+  log_tail tail_;
+  replica_watch watch_;
   append_batcher batcher_; ///< First of the fields that each round uses: see `resume`.
   delivery_batcher deliveries_;
   caller_queue callers_;
@@ -527,6 +550,10 @@ private:
   write_sequence last_durable_;
   log_index commit_hint_; ///< Last commit index in the log.
   bool storing_ = false;  ///< True while `store_progress` writes.
+
+  time_point last_tick_{};
+  time_point room_handover_{};    ///< Earliest time of a transfer because of a full disk.
+  std::uint64_t state_bytes_ = 0; ///< Last report of the state machine.
 
   leadership reported_;
   bool quarantined_ = false;

@@ -26,6 +26,10 @@ void partition_impl::try_quiesce() {
     quiesced_ = true;
     release_memory();
     set_ticket_alarm();
+    auto x = describe();
+    if (x.votes && x.failure.empty() && !x.snapshot_required && x.compaction == compaction_obstacle::none
+        && x.counted_sessions < counted_sessions_max / 2)
+      parts_.sleep->rest({partition_, x.leader.id, x.log_bytes, x.state_bytes});
   }
 }
 
@@ -38,7 +42,8 @@ void partition_impl::release_memory() {
 
 bool partition_impl::may_quiesce() {
   auto machine_is_done = halt_ ? !core_.is_leader() : open_questions_ == 0;
-  return machine_is_done && core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
+  auto log_is_done = !tail_.holds() && compaction_.limit() != compaction_limit::failed_write;
+  return machine_is_done && log_is_done && core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
          && core_.next_deadline() == time_point::max() && last_durable_ == last_written_ && disk_.is_calm()
          && !expiring_ && !next_ticket_end_is_due() && !machine_.hangs();
 }
@@ -96,6 +101,7 @@ void partition_impl::unquiesce() {
   if (!std::exchange(quiesced_, false))
     return;
   parts_.sleep->wake(partition_, caf::weak_actor_ptr{ctrl()}, tick_pending_);
+  pace_.wake(now());
   core_.tick(now());
 }
 
