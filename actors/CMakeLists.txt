@@ -1,7 +1,8 @@
 # One library for each folder, in the order in which they may include each other (see README.md). CORES are free of CAF and
 # are compiled by themselves, so that their tests and the simulator need nothing else.
 kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
-  CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/encoding.cpp
+  CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
+        common/encoding.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
         common/entry_type.cpp common/setting_groups.cpp common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
@@ -24,31 +25,38 @@ kommander_folder(swim USES common COLD
         swim/swim_core_probes.cpp swim/swim_message.cpp
   ACTORS swim/swim_actor.cpp)
 kommander_folder(wal_scheduler USES common
+  CORES wal_scheduler/disk_gauge.cpp wal_scheduler/reopening_wal.cpp
   ACTORS wal_scheduler/wal_collector_actor.cpp wal_scheduler/wal_reader_actor.cpp wal_scheduler/wal_writer_actor.cpp)
 kommander_folder(peers USES replicated
   CORES peers/call_table.cpp peers/node_request.cpp)
 kommander_folder(partition USES peers swim wal_scheduler
   CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
+        partition/log_tail.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/actor/callers.cpp
          partition/actor/compaction.cpp partition/actor/control.cpp partition/actor/copies.cpp partition/actor/delivery.cpp
          partition/actor/machine.cpp partition/actor/members.cpp partition/actor/output.cpp
-         partition/actor/proposals.cpp partition/actor/requests.cpp partition/actor/quiescence.cpp
+         partition/actor/proposals.cpp partition/actor/requests.cpp partition/actor/quiescence.cpp partition/actor/room.cpp
          partition/actor/snapshots.cpp partition/run_queue.cpp partition/send_queue.cpp)
 kommander_folder(coordinator USES partition COLD
   CORES coordinator/balance_core.cpp coordinator/balance_planner.cpp coordinator/coordinator_core.cpp
         coordinator/eviction.cpp coordinator/founding_core.cpp coordinator/join_tracker.cpp coordinator/own_membership.cpp
         coordinator/roster_manager.cpp coordinator/placement_core.cpp coordinator/placement_planner.cpp
+        coordinator/work_watch.cpp
   ACTORS coordinator/coordinator_actor.cpp coordinator/founding_actor.cpp coordinator/member_actor.cpp coordinator/node_caller_actor.cpp)
 kommander_folder(client USES common
   CORES client/client_core.cpp client/client_sessions.cpp
   ACTORS client/client_actor.cpp)
+kommander_folder(diagnosis USES replicated COLD
+  ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
+         diagnosis/partition_findings.cpp diagnosis/readiness.cpp)
 kommander_folder(node USES coordinator client
-  CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/majority_watch.cpp
+  CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp
   ACTORS node/actor/requests.cpp node/forwarder_actor.cpp node/node_identity.cpp)
 kommander_folder(node_control USES node COLD
-  ACTORS node/copy_offline.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp node/recover_offline.cpp
+  ACTORS node/copy_offline.cpp node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp node/recover_offline.cpp
          node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/actor/hosting.cpp node/actor/leaders.cpp
          node/actor/members.cpp node/actor/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
+target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_folder(backup USES node COLD
   ACTORS backup/backup_files.cpp backup/backup_folder.cpp backup/restore_offline.cpp)
 target_link_libraries(kommander_backup PRIVATE nlohmann_json::nlohmann_json)

@@ -68,6 +68,16 @@ std::string_view to_string(member_role role) noexcept {
   return "invalid";
 }
 
+std::string_view to_string(work_kind kind) noexcept {
+  switch (kind) {
+    case work_kind::operation: return "operation";
+    case work_kind::replica_move: return "replica_move";
+    case work_kind::join: return "join";
+    case work_kind::leave: return "leave";
+  }
+  return "invalid";
+}
+
 std::string_view to_string(join_phase phase) noexcept {
   switch (phase) {
     case join_phase::asking: return "asking";
@@ -106,6 +116,11 @@ std::vector<node_id> cluster_roster::in_role(member_role role) const {
 const partition_info* partition_map::find(partition_id id) const noexcept {
   auto found = std::ranges::lower_bound(partitions, id, {}, &partition_info::id);
   return found != partitions.end() && found->id == id ? &*found : nullptr;
+}
+
+bool partition_map::was_removed(partition_id id) const noexcept {
+  const auto* found = find(id);
+  return found != nullptr ? found->state == partition_state::removed : id && id < next_id;
 }
 
 const partition_info* partition_map::route(std::uint32_t key_hash) const noexcept {

@@ -9,6 +9,8 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
+#include "actors/coordinator/work_watch.hpp"
+#include "actors/peers/request_sender.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
 namespace kommander {
@@ -28,11 +30,23 @@ constexpr duration retry_delay = milliseconds{50};
 /// Maximum number of callers. Further requests are refused.
 constexpr std::size_t waiting_max = 1024;
 
+/// Limits of `node_status::stalled`.
+constexpr milliseconds stall_min{1000};
+constexpr std::size_t stalls_max = 64;
+
+/// Pause between two questions to a node with a new disk.
+constexpr duration new_disk_interval = milliseconds{250};
+
 change_result refusal(status code, std::string reason) {
   change_result result;
   result.code = code;
   result.reason = std::move(reason);
   return result;
+}
+
+change_result too_many(const std::string& waiters) {
+  return refusal(status::proposal_queue_full,
+                 std::to_string(waiting_max) + " " + waiters + " on this node, the maximum; repeat the request later");
 }
 
 /// Returns the entry for partition 0. Unset if the request is invalid for every map.
@@ -98,7 +112,8 @@ public:
       core_{parts_.options},
       members_{parts_.members},
       balancer_{parts_.balancer},
-      placement_{parts_.placement} {}
+      placement_{parts_.placement},
+      work_{parts_.members.self, parts_.members.promotion_lag} {}
 
   const char* name() const override {
     return "kommander.coordinator";
@@ -120,13 +135,17 @@ public:
         members_.believes(changed.view);
         balancer_.believes(changed.view);
         placement_.believes(changed.view);
+        work_.believes(changed.view);
         drive();
       },
       [this](const progress_request& question) { return progress_of(question.node); },
+      [this](const stall_question&) { return list_stalls(); },
       [this](const coordinator_tick&) {
         ticking_ = false;
         tick_all();
         propose_again();
+        ask_new_disks();
+        log_spared();
         answer_waiting();
         drive();
       },
@@ -158,6 +177,7 @@ private:
     bool waits = true;        ///< True if the caller waits for the end of the operation.
     time_point deadline{};
     std::optional<time_point> again; ///< Time of the next proposal, after a refusal without effect.
+    request_sender sender;
   };
 
   /// Caller that waits for an operation.
@@ -166,6 +186,7 @@ private:
     operation_id operation;
     bool to_its_end = false; ///< True if it waits for the end. False: until this node's map has the operation.
     time_point deadline{};
+    request_sender sender;
   };
 
   // -- callers --------------------------------------------------------------------------------------------------------
@@ -198,13 +219,14 @@ private:
     if (!command)
       return refusal(status::invalid_argument, "there is no such change of the partition map");
     if (proposed_.size() == waiting_max)
-      return refusal(status::proposal_queue_full,
-                     "too many changes wait for partition 0 on this node; repeat the request later");
+      return too_many("changes wait for partition 0");
+    request_sender from{current_sender()};
     auto promise = make_response_promise<change_promise>();
     auto number = ++last_change_;
-    proposed_.emplace(number, proposed{promise, control_proposal{system_partition, encode(*command)}, change.partition,
-                                       change.what != map_change::replicate && change.what != map_change::prefer,
-                                       change.wait, now() + bounded(change.timeout), std::nullopt});
+    proposed_.emplace(number,
+                      proposed{promise, control_proposal{system_partition, encode(*command)}, change.partition,
+                               change.what != map_change::replicate && change.what != map_change::prefer, change.wait,
+                               now() + bounded(change.timeout), std::nullopt, from});
     propose(number);
     return promise;
   }
@@ -234,7 +256,7 @@ private:
     else if (!result.index || !change.is_operation)
       change.promise.deliver(in_force(change.partition));
     else
-      wait({change.promise, operation_id{result.index.value()}, change.waits, change.deadline});
+      wait({change.promise, operation_id{result.index.value()}, change.waits, change.deadline, change.sender});
   }
 
   void propose_again() {
@@ -262,19 +284,22 @@ private:
         && map->operations.back().id > change.operation)
       return refusal(status::proposal_not_found,
                      "operation " + to_string(change.operation) + " is unknown, or has ended long ago");
+    request_sender from{current_sender()};
     auto promise = make_response_promise<change_promise>();
-    wait({promise, change.operation, true, now() + bounded(change.timeout)});
+    wait({promise, change.operation, true, now() + bounded(change.timeout), from});
     return promise;
   }
 
   void wait(waiting caller) {
+    if (auto answer = answer_for(caller)) {
+      caller.promise.deliver(std::move(*answer));
+      return;
+    }
     if (waiting_.size() == waiting_max) {
-      caller.promise.deliver(refusal(status::proposal_queue_full,
-                                     "too many requests wait for operations on this node; repeat the request later"));
+      caller.promise.deliver(too_many("requests wait for operations"));
       return;
     }
     waiting_.push_back(std::move(caller));
-    answer_waiting();
     wake();
   }
 
@@ -283,7 +308,7 @@ private:
       auto answer = answer_for(caller);
       if (answer)
         caller.promise.deliver(std::move(*answer));
-      return answer.has_value();
+      return answer.has_value() || caller.sender.is_gone();
     });
   }
 
@@ -304,13 +329,26 @@ private:
     return answer;
   }
 
-  /// Returns the progress of a learner. Only the leader of partition 0 knows it.
+  /// Returns the progress of a join or a leave. Only the leader of partition 0 knows it.
   progress_report progress_of(node_id node) {
+    work_.tick(now());
+    auto work = work_.work_of(node);
+    if (!work)
+      return {status::member_not_found, {}, name_of(node) + " is no member here", 0, 0};
     auto all = members_.progress();
     auto found = std::ranges::find(all, node, &learner_progress::node);
-    if (found == all.end())
-      return {status::member_not_found, {}, name_of(node) + " is no learner here", 0, 0};
-    return {status::success, {}, {}, found->caught_up, found->partitions};
+    auto learner = found != all.end() ? *found : learner_progress{};
+    return {status::success, {}, {}, learner.caught_up, learner.partitions, work->stalled_for, work->cause};
+  }
+
+  stall_list list_stalls() {
+    work_.tick(now()); // the operations have the ticks anyway
+    auto all = core_.open_work();
+    std::ranges::move(work_.open_work(), std::back_inserter(all));
+    std::erase_if(all, [](const stalled_work& work) { return work.stalled_for < stall_min; });
+    std::ranges::stable_sort(all, std::ranges::greater{}, &stalled_work::stalled_for);
+    all.resize(std::min(all.size(), stalls_max));
+    return {std::move(all)};
   }
 
   std::string name_of(node_id node) const {
@@ -326,6 +364,7 @@ private:
     log_changes(*map);
     if (const auto& known = core_.map()) {
       log_new_disks(*known, *map);
+      log_departures(known->roster, map->roster);
       count_moves(*known, *map);
     }
     tick_all();
@@ -336,7 +375,7 @@ private:
   }
 
   /// A node with a new disk is a second member, until it has replaced the first one.
-  void log_new_disks(const partition_map& known, const partition_map& map) const {
+  void log_new_disks(const partition_map& known, const partition_map& map) {
     for (const auto& old : known.roster.members)
       for (const auto& member : map.roster.members) {
         if (!is_same_node(member.id, old.id) || member.joined <= old.joined || member.id == old.id)
@@ -348,8 +387,52 @@ private:
           log_->info("{} returned with an empty disk: replacing its {} replicas", name_of(old.id),
                      1 + std::ranges::count_if(known.partitions, is_hosted));
         if (map.roster.find(old.id) == nullptr)
-          log_->info("the new disk of {} has replaced the old one", name_of(old.id));
+          new_disks_.try_emplace(member.id, now());
       }
+    std::erase_if(new_disks_, [&](const auto& entry) { return map.roster.find(entry.first) == nullptr; });
+  }
+
+  /// An operator waits for this line before the next disk. Only the node itself knows that it has all its data.
+  void ask_new_disks() {
+    for (auto& [node, due] : new_disks_) {
+      if (now() < due)
+        continue;
+      due = time_point::max();
+      auto answered = [this, id = node](const load_report& report) {
+        if (auto found = new_disks_.find(id); found != new_disks_.end())
+          found->second = now() + new_disk_interval;
+        if (report.joined && report.leader == id && new_disks_.erase(id) > 0)
+          log_->info("the new disk of {} has replaced the old one: it has the data of all its partitions, and votes",
+                     name_of(id));
+      };
+      request(parts_.caller, caf::infinite, load_question{node}).then(answered, [answered](const caf::error&) {
+        answered(load_report{});
+      });
+    }
+  }
+
+  void log_departures(const cluster_roster& known, const cluster_roster& roster) const {
+    auto voters = roster.in_role(member_role::voter).size();
+    for (const auto& before : known.members) {
+      auto is_new_disk = [&](const member_info& x) { return x.id != before.id && is_same_node(x.id, before.id); };
+      const auto* member = roster.find(before.id);
+      if (std::ranges::any_of(roster.members, is_new_disk))
+        continue;
+      if (member == nullptr)
+        log_->info("{} is no longer a member: the cluster has {} voters", name_of(before.id), voters);
+      else if (member->evicted && !before.evicted)
+        log_->warn("{} is evicted, because it was dead for dead_member_eviction_grace: {} voters remain. If it "
+                   "returns, it joins again",
+                   name_of(before.id), voters);
+    }
+  }
+
+  void log_spared() {
+    if (auto spared = members_.spared(); std::exchange(spared_, spared) != spared && spared)
+      log_->warn(
+        "{} is dead, but is not evicted: fewer than {} voters would remain (eviction_voters_min). Start it, or "
+        "add another node",
+        name_of(*spared), parts_.members.voters_min);
   }
 
   void count_moves(const partition_map& known, const partition_map& map) const {
@@ -407,8 +490,13 @@ private:
 
   template <class Duty, class Request>
   void send_request(Duty& owner, std::string_view topic, const duty_request& sent, Request what) {
-    auto answered = [this, &owner, topic, number = sent.number](const reply_of<Request>& reply) {
+    std::optional<group_request> goal;
+    if constexpr (std::is_same_v<Request, group_request>)
+      goal = what;
+    auto answered = [this, &owner, topic, goal, number = sent.number](const reply_of<Request>& reply) {
       tick_all();
+      if constexpr (std::is_same_v<Request, group_request>)
+        work_.reported(*goal, reply);
       if (reply.code != status::success)
         log_->debug("{}: {}", topic, reply.reason);
       auto moved = balancer_.counters().moved;
@@ -426,7 +514,8 @@ private:
   // -- time -----------------------------------------------------------------------------------------------------------
 
   void wake() {
-    if (ticking_ || (waiting_.empty() && proposed_.empty() && !core_.is_busy() && !members_.is_busy()))
+    auto has_callers = !waiting_.empty() || !proposed_.empty();
+    if (ticking_ || (!has_callers && new_disks_.empty() && !core_.is_busy() && !members_.is_busy()))
       return;
     ticking_ = true;
     delayed_send(this, tick_interval, coordinator_tick{});
@@ -460,7 +549,10 @@ private:
   roster_manager members_;
   balance_core balancer_;
   placement_core placement_;
-  std::array<duty*, 4> duties_{&core_, &members_, &balancer_, &placement_};
+  work_watch work_;
+  std::array<duty*, 5> duties_{&core_, &members_, &balancer_, &placement_, &work_};
+  std::map<node_id, time_point> new_disks_; ///< Members that replace a disk, each with the time of the next question.
+  std::optional<node_id> spared_;           ///< Dead voter of the last log line.
   std::map<std::uint64_t, proposed> proposed_;
   std::uint64_t last_change_ = 0;
   std::vector<waiting> waiting_;

@@ -28,11 +28,18 @@ struct move_alarm {
   std::uint64_t number = 0; ///< Only the last alarm has an effect.
 };
 
+/// Requests the work without progress, for `node_status::stalled`.
+struct stall_question {};
+
+struct stall_list {
+  std::vector<stalled_work> work;
+};
+
 /// The answer to `change_partitions` comes when the operation has ended, or after the time-out. Without `wait`, it comes
 /// when partition 0 has answered.
-using coordinator_actor =
-  cafx::typed<change_result(change_partitions), progress_report(progress_request), void(map_update),
-              void(system_leadership), void(liveness_changed), void(coordinator_tick), void(move_alarm)>;
+using coordinator_actor = cafx::typed<change_result(change_partitions), progress_report(progress_request),
+                                      void(map_update), void(system_leadership), void(liveness_changed),
+                                      void(coordinator_tick), void(move_alarm), stall_list(stall_question)>;
 
 struct coordinator_parts {
   coordinator_options options;
@@ -51,3 +58,5 @@ coordinator_actor spawn_coordinator(caf::actor_system& system, coordinator_parts
 KOMMANDER_LOCAL_MESSAGE(20'280, kommander::system_leadership)
 KOMMANDER_LOCAL_MESSAGE(20'281, kommander::coordinator_tick)
 KOMMANDER_LOCAL_MESSAGE(20'282, kommander::move_alarm)
+KOMMANDER_LOCAL_MESSAGE(20'283, kommander::stall_question)
+KOMMANDER_LOCAL_MESSAGE(20'284, kommander::stall_list)

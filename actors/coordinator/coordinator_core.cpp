@@ -56,6 +56,8 @@ void coordinator_core::answered(std::uint64_t number, const control_result& resu
       else {
         progress.control = {};
         ++progress.steps_taken;
+        progress.moved_at = now_;
+        progress.last_trouble.clear();
       }
   }
   pump();
@@ -106,11 +108,12 @@ void coordinator_core::follow_map() {
     if (!is_new && progress.phase == operation.phase)
       continue;
     drop_requests(progress);
-    auto since = can_roll_back(operation.phase) ? progress.since : std::nullopt;
+    auto has_turn = can_roll_back(operation.phase) && progress.has_turn;
     progress = {};
     progress.phase = operation.phase;
     progress.copies = copies_state(operation);
-    progress.since = since;
+    progress.has_turn = has_turn;
+    progress.moved_at = now_;
   }
 }
 
@@ -133,10 +136,8 @@ void coordinator_core::drive(const operation_info& operation, operation_progress
   if (can_roll_back(progress.phase)) {
     if (!has_its_turn(progress))
       return;
-    if (progress.roll_back.empty() && now_ - *progress.since >= options_.operation_timeout)
-      give_up(progress, "the operation did not end in time"
-                          + (progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble)
-                          + remedy_for_timeout(operation, progress));
+    if (progress.roll_back.empty() && now_ - progress.moved_at >= options_.operation_timeout)
+      give_up(progress, "the operation made no progress for operation_timeout: " + obstacle_of(operation, progress));
     if (!progress.roll_back.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }
@@ -160,18 +161,45 @@ void coordinator_core::drive(const operation_info& operation, operation_progress
   }
 }
 
-/// More time only helps a copy that still makes progress.
-std::string coordinator_core::remedy_for_timeout(const operation_info& operation,
-                                                 const operation_progress& progress) const {
-  if (operation.kind == operation_kind::remove)
-    return ". If a majority of the partition's disks is lost for good, remove it by force";
-  if (progress.phase != operation_phase::copying || !progress.copies)
-    return {};
-  auto copied = ". It has copied " + std::to_string(progress.data.offset) + " bytes";
-  if (progress.data.offset > 0 && now_ - progress.data.grown_at < options_.operation_timeout / 2)
-    return copied + ". If it needs more time, raise operation_timeout";
-  return copied + ", and stands still. Check export_range of partition " + to_string(moving_of(operation).source)
-         + " and import_range of partition " + to_string(operation.target);
+/// Returns what the operation waits for.
+std::string coordinator_core::obstacle_of(const operation_info& operation, const operation_progress& progress) {
+  auto error = progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble;
+  auto steps = steps_of(operation);
+  auto is_copying = progress.phase == operation_phase::copying && progress.copies && !progress.data.is_imported;
+  if (!progress.roll_back.empty() || (progress.steps_taken >= steps.size() && !is_copying))
+    return "partition 0 does not commit its next phase" + error;
+  if (progress.steps_taken < steps.size())
+    return "partition " + to_string(steps[progress.steps_taken].where) + " does not commit its step" + error
+           + (operation.kind == operation_kind::remove
+                ? ". If a majority of the partition's disks is lost for good, remove it by force"
+                : "");
+  auto waits_for_import = progress.data.part && !progress.data.part->data.empty();
+  return "the copy stands still after " + std::to_string(progress.data.offset) + " bytes" + error
+         + (waits_for_import ? ". Check import_range of partition " + to_string(operation.target)
+                             : ". Check export_range of partition " + to_string(moving_of(operation).source));
+}
+
+std::vector<stalled_work> coordinator_core::open_work() const {
+  time_point last_copied{};
+  for (const auto& [id, progress] : drives_)
+    if (progress.has_turn && progress.copies)
+      last_copied = std::max(last_copied, progress.moved_at);
+  std::vector<stalled_work> result;
+  for (const auto& [id, progress] : drives_) {
+    const auto& operation = *map_->find(id);
+    auto is_queued = can_roll_back(progress.phase) && !progress.has_turn;
+    auto since = is_queued ? std::max(last_copied, progress.moved_at) : progress.moved_at;
+    auto cause = "operation " + to_string(id) + " (" + std::string{to_string(operation.kind)} + " of partition "
+                 + to_string(operation.source) + ") waits in phase " + std::string{to_string(progress.phase)} + ": "
+                 + (is_queued ? "the copies of other operations must end first" : obstacle_of(operation, progress));
+    result.push_back({work_kind::operation,
+                      id,
+                      operation.source,
+                      {},
+                      std::chrono::duration_cast<std::chrono::milliseconds>(now_ - since),
+                      std::move(cause)});
+  }
+  return result;
 }
 
 bool coordinator_core::is_removed(partition_id id) const noexcept {
@@ -193,12 +221,14 @@ void coordinator_core::advance(const operation_info& operation, operation_progre
 
 /// An operation keeps its turn until it ends.
 bool coordinator_core::has_its_turn(operation_progress& progress) const noexcept {
-  auto is_copying = [](const auto& entry) { return entry.second.copies && entry.second.since.has_value(); };
-  if (!progress.since
+  auto is_copying = [](const auto& entry) { return entry.second.copies && entry.second.has_turn; };
+  if (!progress.has_turn
       && (!progress.copies
-          || static_cast<std::size_t>(std::ranges::count_if(drives_, is_copying)) < options_.copies_max))
-    progress.since = now_;
-  return progress.since.has_value();
+          || static_cast<std::size_t>(std::ranges::count_if(drives_, is_copying)) < options_.copies_max)) {
+    progress.has_turn = true;
+    progress.moved_at = now_;
+  }
+  return progress.has_turn;
 }
 
 // -- the copy -------------------------------------------------------------------------------------------------------
@@ -266,8 +296,10 @@ void coordinator_core::imported(operation_progress& progress) {
   data.is_imported = data.part->last;
   ++data.number;
   data.offset += data.part->data.size();
-  if (!data.part->data.empty())
-    data.grown_at = now_;
+  if (!data.part->data.empty() || data.is_imported) { // an export may return empty parts without end
+    progress.moved_at = now_;
+    progress.last_trouble.clear();
+  }
   data.part.reset();
 }
 

@@ -24,7 +24,7 @@ struct coordinator_options {
   std::uint32_t replication_factor = 0;     ///< Replicas per partition of a new cluster. 0: one on every member.
   std::vector<member_info> initial_members; ///< Members of a new cluster. Empty: this node does not create one.
   std::uint64_t cluster = 0;                ///< Random id of a new cluster.
-  /// Maximum time for fencing and copying under one leader. After it, the operation is rolled back.
+  /// Maximum time without progress in fencing and copying under one leader. After it, the operation is rolled back.
   duration operation_timeout = std::chrono::seconds{60};
   std::uint64_t part_bytes = 512 * 1024; ///< Maximum size of an exported part, in bytes.
   std::size_t copies_max = 4;            ///< Maximum number of operations that copy at a time. Others do not fence yet.
@@ -55,6 +55,9 @@ public:
     return requests_.size();
   }
 
+  /// Returns all operations in progress, each with its time without progress. Empty unless this node leads.
+  [[nodiscard]] std::vector<stalled_work> open_work() const;
+
   /// Returns the size of the exported parts in memory.
   [[nodiscard]] std::size_t bytes_kept() const noexcept;
 
@@ -73,7 +76,6 @@ private:
     std::optional<range_part> part; ///< Part that is being imported.
     std::uint64_t number = 0;       ///< Number of `part`.
     std::uint64_t offset = 0;       ///< Offset of `part`, in bytes.
-    time_point grown_at{};          ///< Time of the last change of `offset`.
     bytes cursor;                   ///< Position at which the export continues.
     bool is_exported = false;       ///< True if the last part has arrived.
     bool is_imported = false;       ///< True if the target has the last part.
@@ -87,9 +89,10 @@ private:
     repeated_request control;    ///< A step, an import, or the change to another phase.
     repeated_request exporting;
     copy_of_range data;
-    std::optional<time_point> since; ///< Start of the time that `operation_timeout` limits. Unset: it waits for others.
-    std::string roll_back;           ///< Cause of the rollback. Empty: none.
-    std::string last_trouble;        ///< Last error, for the cause of a time-out.
+    bool has_turn = false;    ///< True if it may fence. False: it waits for the copies of others, or cannot roll back.
+    time_point moved_at{};    ///< Time of the last progress: a turn, a phase, a step, or imported data.
+    std::string roll_back;    ///< Cause of the rollback. Empty: none.
+    std::string last_trouble; ///< Last error, for the cause of a time-out.
   };
 
   enum class request_kind : std::uint8_t { initialize, step, import, advance, export_part };
@@ -104,8 +107,7 @@ private:
   void pump() override;
   void drive(const operation_info& operation, operation_progress& progress);
   void pump_copy(const operation_info& operation, operation_progress& progress);
-  [[nodiscard]] std::string remedy_for_timeout(const operation_info& operation,
-                                               const operation_progress& progress) const;
+  [[nodiscard]] static std::string obstacle_of(const operation_info& operation, const operation_progress& progress);
   [[nodiscard]] bool is_removed(partition_id id) const noexcept;
   [[nodiscard]] bool may_begin_cluster() const noexcept;
   void advance(const operation_info& operation, operation_progress& progress, operation_phase to);

@@ -29,10 +29,11 @@ std::optional<node_id> whom_to_evict(const cluster_roster& roster, const livenes
     return std::nullopt;
   std::optional<node_id> result;
   time_point longest{};
+  auto has_spare_voter = roster.in_role(member_role::voter).size() > rule.voters_min;
   for (const auto& member : roster.members) {
     const auto* known = view.find(member.id);
     if (member.id == rule.self || member.role == member_role::leaving || member.maintenance || known == nullptr
-        || known->state != liveness::dead)
+        || known->state != liveness::dead || (member.role == member_role::voter && !has_spare_voter))
       continue;
     auto answer = rule.answered.find(member.id);
     auto since = answer != rule.answered.end() ? std::max(known->since, answer->second) : known->since;

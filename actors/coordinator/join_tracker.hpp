@@ -1,6 +1,6 @@
 /// Events for the application of a node that joins. Pure.
 ///
-/// While the node is a learner, the leader of partition 0 is asked for its progress every `ask_interval`.
+/// While the node catches up, the leader of partition 0 is asked for its progress every `ask_interval`.
 #pragma once
 
 #include <optional>
@@ -12,15 +12,33 @@
 
 namespace kommander {
 
+/// State of the replicas on this node.
+struct own_votes {
+  bool are_complete = false; ///< True if each replica votes that should.
+  bool has_failure = false;  ///< True if a replica has stopped.
+
+  friend bool operator==(const own_votes&, const own_votes&) = default;
+};
+
+/// True if the voter `node` of the roster votes in the partition now, and after a change in progress.
+bool is_present_voter(const partition_placement& placement, node_id node);
+
+/// True if `node` is a voter of the roster, its former disk has left, and no further replica is due to it.
+bool has_its_replicas(const partition_map& map, node_id node);
+
 class join_tracker {
 public:
   static constexpr duration ask_interval = std::chrono::milliseconds{500};
+
+  /// Time without progress after which the event names the cause.
+  static constexpr std::chrono::seconds idle_max{10};
 
   /// `joins`: true if the node is not an initial member of the cluster.
   explicit join_tracker(bool joins) : joins_{joins} {}
 
   /// Takes the node's role. Unset: not in the known roster. Not to be called while the node leaves on request.
-  void role(std::optional<member_role> member);
+  /// `is_complete`: true if the node votes in all partitions that it should have. Only then a join ends.
+  void role(std::optional<member_role> member, bool is_complete = true);
 
   /// Takes the last error of the request to join. Empty: none.
   void trouble(const std::string& error);

@@ -7,9 +7,8 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
-#include "actors/coordinator/eviction.hpp"
-#include "actors/coordinator/last_copy_check.hpp"
-#include "actors/coordinator/majority_check.hpp"
+#include "actors/coordinator/leave_check.hpp"
+#include "actors/coordinator/progress_deadline.hpp"
 
 namespace kommander {
 
@@ -17,7 +16,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-using status_source = cafx::typed<node_status(get_status)>;
+using status_source = cafx::typed<node_status(get_status), diagnosis(get_diagnosis)>;
 using member_promise = caf::typed_response_promise<membership_result>;
 
 /// Period of `member_tick`.
@@ -55,8 +54,12 @@ public:
     drive();
     return {
       [this](const change_membership& change) { return on_change(change); },
-      [this](const await_voter& wanted) {
-        return wait({0, {}, wish::voter, {}, {}, true, false, {}, now() + bounded(wanted.timeout)});
+      [this](const await_voter& x) {
+        return wait({wish::voter, parts_.options.self.id, {bounded(x.timeout), now()}});
+      },
+      [this](const own_votes& votes) {
+        votes_ = votes;
+        follow_role();
       },
       [this](const map_update& update) { on_map(update); },
       [this](const system_leader_known& leader) {
@@ -98,21 +101,21 @@ private:
   };
 
   struct waiting {
-    std::uint64_t number = 0;
-    member_promise promise;
     wish what = wish::voter;
     node_id node;
-    member_change change;  ///< Proposed until `accepted`.
-    bool accepted = false; ///< True if partition 0 has accepted the change.
-    bool asks = false;     ///< True if a proposal is open.
-    time_point again{};    ///< Time of the next proposal.
-    time_point deadline{};
-    bool is_gone = false;     ///< True if partition 0 has answered that the member does not exist.
-    bool is_repeated = false; ///< True if the answer to an earlier proposal was lost.
+    progress_deadline deadline;
+    std::uint64_t number = 0;
+    member_promise promise = {};
+    member_change change = {}; ///< Proposed until `accepted`. Its version is the one that the caller expects.
+    bool accepted = false;     ///< True if partition 0 has accepted the change.
+    bool asks = false;         ///< True if a proposal is open.
+    time_point again{};        ///< Time of the next proposal.
+    bool is_gone = false;      ///< True if partition 0 has answered that the member does not exist.
+    bool is_repeated = false;  ///< True if the answer to an earlier proposal was lost.
     /// Begin of maintenance: number of partitions that the node leads. Unset: not known.
     std::optional<std::uint64_t> leaders = {};
-    std::optional<last_copy_check> check = {}; ///< Set until a leave may begin.
-    majority_check majority{};                 ///< Must hold before a leave begins.
+    std::optional<leave_check> check = {}; ///< Set for a leave.
+    std::uint64_t begun_round = 0;         ///< Own leave: last round of `check` that has allowed it.
   };
 
   // -- callers --------------------------------------------------------------------------------------------------------
@@ -131,21 +134,12 @@ private:
       return result_of(status::stale_membership, "the roster is at version " + to_string(core_.known().version)
                                                    + ", not at " + to_string(change.expected));
     auto leaves = change.what == membership_change::leave || change.what == membership_change::remove;
-    const auto* member = core_.known().find(node);
-    auto is_leaving = member != nullptr && member->role == member_role::leaving;
-    auto is_own_leave = node == self && leaves;
-    waiting caller{0, {}, is_own_leave ? wish::left : wish::other, node, {}, is_own_leave};
-    caller.deadline = now() + bounded(change.timeout);
-    if (!is_own_leave) {
-      caller.change.what = step_of(change.what);
-      caller.change.node = node;
-      caller.change.expected = change.expected;
-    }
-    if (leaves) {
-      auto staying = member != nullptr && !is_leaving ? voters_without(node) : std::set<node_id>{};
-      caller.check.emplace(node, staying);
-      caller.majority = majority_check{staying};
-    }
+    waiting caller{node == self && leaves ? wish::left : wish::other, node, {bounded(change.timeout), now()}};
+    caller.change.what = step_of(change.what);
+    caller.change.node = node;
+    caller.change.expected = change.expected;
+    if (leaves) // an election may be all that is missing
+      caller.check.emplace(node, parts_.options.unheard_max);
     return wait(std::move(caller));
   }
 
@@ -161,13 +155,11 @@ private:
   caf::result<membership_result> wait(waiting caller) {
     if (waiting_.size() == member_waiting_max)
       return result_of(status::proposal_queue_full,
-                       "too many requests wait for changes of members on this node; repeat the request later");
+                       std::to_string(member_waiting_max)
+                         + " requests wait for changes of members on this node, the maximum; repeat the request later");
     auto promise = make_response_promise<member_promise>();
     caller.number = ++last_number_;
     caller.promise = promise;
-    if (caller.check && !caller.check->may_leave().has_value())
-      for (auto node : caller.check->open())
-        ask_for_data(caller.number, node);
     waiting_.push_back(std::move(caller));
     drive();
     return promise;
@@ -175,44 +167,52 @@ private:
 
   // -- checks before a leave --------------------------------------------------------------------------------------------
 
-  [[nodiscard]] std::set<node_id> voters_without(node_id node) const {
-    auto voters = core_.known().in_role(member_role::voter);
-    std::erase(voters, node);
-    return {voters.begin(), voters.end()};
-  }
-
-  void ask_for_data(std::uint64_t number, node_id node) {
-    auto note = [=, this](bool runs, system_data data) {
-      if (auto found = std::ranges::find(waiting_, number, &waiting::number); found != waiting_.end() && found->check) {
-        found->check->answered(node, data);
-        runs ? found->majority.answered(node) : found->majority.failed(node);
-        found->again = runs ? found->again : now() + member_retry_delay;
-      }
+  /// Sends a request for a caller. `take` gets the caller and the answer, which is a default value after an error.
+  template <class Answer, class Handle, class Request, class Take>
+  void ask_for(const waiting& caller, const Handle& receiver, Request what, Take take) {
+    auto answered = [this, take, number = caller.number](const Answer& answer) {
+      if (auto found = std::ranges::find(waiting_, number, &waiting::number); found != waiting_.end())
+        take(*found, answer);
       drive();
     };
-    auto answered = [note](const node_status& answer) {
-      if (answer.partitions.empty() || answer.partitions.front().code != status::success)
-        return note(true, system_data::unknown);
-      note(true, answer.partitions.front().snapshot_required ? system_data::missing : system_data::present);
-    };
-    if (auto owner = caf::actor_cast<caf::strong_actor_ptr>(parts_.observer)) // or this node stops
-      request(caf::actor_cast<status_source>(owner), caf::infinite, get_status{{system_partition}, node})
-        .then(answered, [note](const caf::error&) { note(false, system_data::unknown); });
+    if (receiver) // or this node stops
+      request(receiver, caf::infinite, std::move(what)).then(answered, [answered](const caf::error&) { answered({}); });
   }
 
-  void begin_permitted_leaves() {
-    for (auto& caller : waiting_) {
-      if (caller.check && !caller.majority.holds() && now() >= caller.again)
-        for (auto node : caller.majority.take_repeats())
-          ask_for_data(caller.number, node);
-      if (!caller.check || !caller.majority.holds() || caller.check->may_leave() != true)
-        continue;
-      caller.check.reset();
-      if (caller.what == wish::left) {
-        log_->info("this node leaves the cluster");
-        core_.leave();
-      }
+  void check_leave(waiting& caller) {
+    if (caller.check->begin_round(core_.known(), now())) {
+      auto node = caf::actor_cast<status_source>(caf::actor_cast<caf::strong_actor_ptr>(parts_.observer));
+      auto round = caller.check->round();
+      ask_for<diagnosis>(
+        caller, node, get_diagnosis{{caller.node}, true},
+        [=, this](waiting& x, const diagnosis& found) { x.check->judged(round, found.without, now()); });
+      for (auto id : caller.check->copies())
+        ask_for<node_status>(
+          caller, node, get_status{{system_partition}, id},
+          [=](waiting& x, const node_status& found) { x.check->answered(round, id, data_of(found)); });
     }
+    auto round = caller.check->round();
+    if (caller.what != wish::left || !may_begin(caller) || std::exchange(caller.begun_round, round) == round)
+      return;
+    if (!core_.is_leaving())
+      log_->info("this node leaves the cluster");
+    core_.leave(caller.check->version());
+  }
+
+  static system_data data_of(const node_status& answer) {
+    if (answer.partitions.empty() || answer.partitions.front().code != status::success)
+      return system_data::unknown;
+    return answer.partitions.front().snapshot_required ? system_data::missing : system_data::present;
+  }
+
+  static bool may_begin(const waiting& caller) {
+    return !caller.check || caller.check->decision() == leave_decision::allowed;
+  }
+
+  /// True if the leader of partition 0 knows how the caller's join or leave advances.
+  [[nodiscard]] bool has_progress(const waiting& caller) const {
+    const auto* member = core_.known().find(caller.node);
+    return member != nullptr && (caller.check ? member->role == member_role::leaving : caller.what == wish::voter);
   }
 
   [[nodiscard]] membership_result last_copy_refusal(node_id node) const {
@@ -235,8 +235,13 @@ private:
                  after == member_role::leaving ? "leaving member" : to_string(*after), core_.known().members.size());
     else if (before && !after)
       log_->warn("this node is no longer a member of the cluster");
-    if (!core_.is_leaving())
-      joining_.role(after);
+    has_replicas_ = has_its_replicas(*update.map, parts_.options.self.id);
+    follow_role();
+  }
+
+  void follow_role() {
+    if (const auto* self = core_.self(); !core_.is_leaving() && core_.known().version)
+      joining_.role(self != nullptr ? std::optional{self->role} : std::nullopt, has_replicas_ && votes_.are_complete);
     drive();
   }
 
@@ -253,14 +258,9 @@ private:
       else
         core_.answered({status::proposal_timeout, {}, {}, asked + " does not answer"});
     }
-    begin_permitted_leaves();
-    ask();
     for (auto& caller : waiting_)
-      if (caller.what == wish::other && !caller.check && (!caller.accepted || is_to_confirm(caller)) && !caller.asks
-          && now() >= caller.again)
-        propose(caller);
-      else if (is_to_relieve(caller) && !caller.asks && now() >= caller.again)
-        ask_for_leaders(caller);
+      serve(caller);
+    ask();
     if (core_.has_left() && !std::exchange(storing_, true))
       send(parts_.writer, wal_set_metadata{left_cluster_key, "1", caf::actor_cast<wal_metadata_client>(this)});
     answer_waiting();
@@ -269,6 +269,21 @@ private:
       return;
     ticking_ = true;
     delayed_send(this, member_tick_interval, member_tick{});
+  }
+
+  void serve(waiting& caller) {
+    if (caller.check)
+      check_leave(caller);
+    if (has_progress(caller) && caller.deadline.take_question(now()))
+      ask_for<progress_report>(
+        caller, parts_.caller, progress_request{caller.node},
+        [this](waiting& x, const progress_report& report) { x.deadline.answered(report, now()); });
+    if (caller.what != wish::other || caller.asks || now() < caller.again)
+      return;
+    if (caller.accepted ? is_to_confirm(caller) : may_begin(caller))
+      propose(caller);
+    else if (is_to_relieve(caller))
+      ask_for_leaders(caller);
   }
 
   void follow_join() {
@@ -304,7 +319,7 @@ private:
         send(peer.link, link_retarget{peer.address, true});
     }
     asked_at_ = now();
-    auto answered = [this, number = ++asked_](const control_result& result) {
+    auto answered = [this, number = ++asked_, checked = change->expected](const control_result& result) {
       if (number != asked_)
         return; // another node was asked since
       asked_at_.reset();
@@ -316,6 +331,9 @@ private:
       core_.answered(result);
       if (result.code == status::insufficient_voters)
         refuse_leave(result.reason);
+      for (auto& caller : waiting_)
+        if (caller.what == wish::left && result.code == status::stale_membership)
+          caller.check->outdated(checked, now());
       drive();
     };
     auto failed = [answered](const caf::error&) { answered({status::stopping, {}, {}, "this node is stopping"}); };
@@ -373,7 +391,10 @@ private:
 
   void propose(waiting& caller) {
     caller.asks = true;
-    request(parts_.caller, caf::infinite, control_proposal{system_partition, encode(caller.change)})
+    auto change = caller.change;
+    if (caller.check)
+      change.expected = caller.accepted ? leave_check::unchecked : caller.check->version();
+    request(parts_.caller, caf::infinite, control_proposal{system_partition, encode(change)})
       .then([this, number = caller.number](const control_result& result) { on_answer(number, result); },
             [this, number = caller.number](const caf::error&) {
               on_answer(number, {status::stopping, {}, {}, "stopping"});
@@ -389,19 +410,13 @@ private:
 
   void ask_for_leaders(waiting& caller) {
     caller.asks = true;
-    auto answered = [this, number = caller.number](const load_report& report) {
-      auto found = std::ranges::find(waiting_, number, &waiting::number);
-      if (found == waiting_.end())
-        return;
-      found->asks = false;
-      found->again = now() + member_retry_delay;
-      auto is_known = report.code == status::success && report.maintenance; // or it has not heard of the change yet
-      found->leaders = is_known ? std::optional{report.leaders} : std::nullopt;
-      drive();
-    };
-    request(parts_.caller, caf::infinite, load_question{caller.node}).then(answered, [answered](const caf::error&) {
-      answered(load_report{});
-    });
+    ask_for<load_report>(
+      caller, parts_.caller, load_question{caller.node}, [this](waiting& x, const load_report& report) {
+        x.asks = false;
+        x.again = now() + member_retry_delay;
+        auto is_known = report.code == status::success && report.maintenance; // or it has not heard of the change yet
+        x.leaders = is_known ? std::optional{report.leaders} : std::nullopt;
+      });
   }
 
   void on_answer(std::uint64_t number, const control_result& result) {
@@ -410,6 +425,11 @@ private:
       return;
     found->asks = false;
     found->again = now() + member_retry_delay;
+    if (found->check && result.code == status::stale_membership) {
+      found->check->outdated(found->check->version(), now());
+      found->accepted = false; // the member may have returned since
+      return drive();
+    }
     auto is_gone = found->change.what == member_step::leave && result.code == status::member_not_found;
     if (is_gone && !found->accepted && !found->is_repeated) {
       found->promise.deliver(result_of(result.code, result.reason));
@@ -421,11 +441,9 @@ private:
       found->accepted || result.code == status::success || result.code == status::drain_in_progress || is_gone;
     // A step that was taken already is refused, so it may be repeated after a lost answer. With an expected version, the
     // refusal could mean this step or another one.
-    auto is_unknown =
-      !found->change.expected && (result.code == status::proposal_timeout || result.code == status::replication_failed);
+    auto is_unknown = (!found->change.expected || found->check)
+                      && (result.code == status::proposal_timeout || result.code == status::replication_failed);
     found->is_repeated = found->is_repeated || is_unknown; // a lost answer may have been a success
-    if (found->accepted)
-      found->change.expected = {}; // for the confirmation
     if (!found->accepted && !is_unknown && !is_momentary(result.code) && result.code != status::active_proposal) {
       found->promise.deliver(result_of(result.code, result.reason));
       waiting_.erase(found);
@@ -436,12 +454,16 @@ private:
   // -- answers --------------------------------------------------------------------------------------------------------
 
   void answer_waiting() {
+    auto leaves = [this] { return std::ranges::count(waiting_, wish::left, &waiting::what) > 0; };
+    auto was_wanted = leaves();
     std::erase_if(waiting_, [this](waiting& caller) {
       auto answer = answer_for(caller);
       if (answer)
         caller.promise.deliver(std::move(*answer));
       return answer.has_value();
     });
+    if (was_wanted && !leaves())
+      core_.stay(); // unless it has left, the node returns to the partitions that have removed it already
   }
 
   std::optional<membership_result> answer_for(const waiting& caller) {
@@ -451,29 +473,34 @@ private:
       return result_of(status::errored,
                        "this node has left the cluster: ask a member, which continues a change that has "
                        "begun. To join again, start this node with an empty log");
-    if (caller.check && caller.check->may_leave() == false)
-      return last_copy_refusal(caller.node);
-    if (auto down = caller.check && !caller.majority.holds() ? missing_for(caller) : ""; !down.empty())
-      return result_of(status::insufficient_voters,
-                       parts_.links->short_name(caller.node)
-                         + " cannot leave: without it, no majority of the voters runs. Start " + down + ", or remove "
-                         + down + " first");
     if (caller.what == wish::voter && !hindered_.empty())
       return result_of(status::snapshot_required, hindrance());
-    if (now() < caller.deadline)
+    if (auto refusal = may_begin(caller) ? std::nullopt : refusal_of_leave(caller))
+      return refusal;
+    if (!caller.deadline.has_passed(now()))
       return std::nullopt;
-    auto goes_on = [this](const waiting& other) {
-      return other.what == wish::left && !other.check && now() < other.deadline;
-    };
-    if (caller.what == wish::left && std::ranges::none_of(waiting_, goes_on))
-      core_.stay(); // the node returns to the partitions that have removed it already
     return result_of(status::proposal_timeout, trouble_of(caller));
+  }
+
+  [[nodiscard]] std::optional<membership_result> refusal_of_leave(const waiting& caller) {
+    const auto& check = *caller.check;
+    if (caller.change.expected && caller.change.expected != core_.known().version)
+      return result_of(status::stale_membership, "the roster has changed since version "
+                                                   + to_string(caller.change.expected) + ", before the leave began");
+    if (check.decision() == leave_decision::last_copy)
+      return last_copy_refusal(caller.node);
+    if (check.decision() == leave_decision::open && (check.obstacle().empty() || !caller.deadline.has_passed(now())))
+      return std::nullopt;
+    return result_of(status::insufficient_voters,
+                     parts_.links->short_name(caller.node) + " cannot leave: " + check.obstacle()
+                       + ". Start the missing nodes and let them catch up, or remove them first");
   }
 
   [[nodiscard]] bool is_fulfilled(const waiting& caller) const {
     const auto* self = core_.self();
     if (caller.what == wish::voter)
-      return self != nullptr ? self->role == member_role::voter : !core_.known().version && !parts_.options.joins;
+      return self != nullptr ? self->role == member_role::voter && (!joining_.is_busy() || votes_.has_failure)
+                             : !core_.known().version && !parts_.options.joins;
     if (caller.what == wish::left)
       return stored_;
     const auto* other = core_.known().find(caller.node);
@@ -490,19 +517,6 @@ private:
   [[nodiscard]] bool is_dead(node_id node) const {
     const auto* seen = view_ ? view_->find(node) : nullptr;
     return seen != nullptr && seen->state == liveness::dead;
-  }
-
-  /// Returns the suspected and dead voters that prevent a leave. Empty: a majority may still answer.
-  [[nodiscard]] std::string missing_for(const waiting& caller) const {
-    auto hopeful = caller.majority;
-    for (auto voter : caller.majority.silent())
-      if (!view_ || !is_in_doubt(*view_, voter))
-        hopeful.answered(voter);
-    return hopeful.holds() ? "" : names_of(hopeful.silent());
-  }
-
-  [[nodiscard]] std::string names_of(const std::set<node_id>& nodes) const {
-    return parts_.links->short_names({nodes.begin(), nodes.end()});
   }
 
   /// True if the roster here lacks a removed member. It may be an old version, from before the member had joined.
@@ -526,19 +540,20 @@ private:
              + (caller.leaders ? "still leads " + std::to_string(*caller.leaders)
                                    + " partitions: no other voter outside maintenance can take them over yet"
                                : "does not answer, so it may still lead partitions");
-    const auto* member = caller.what == wish::other ? core_.known().find(caller.node) : core_.self();
+    const auto* member = core_.known().find(caller.node);
     auto role = member != nullptr ? std::string{to_string(member->role)} : "not a member";
-    auto text = parts_.links->short_name(caller.node ? caller.node : parts_.options.self.id) + " is still "
+    auto text = parts_.links->short_name(caller.node) + " is still "
                 + (member != nullptr && member->role != member_role::leaving ? "a " : "") + role;
+    if (caller.what == wish::voter && member != nullptr && member->role == member_role::voter)
+      text = parts_.links->short_name(caller.node) + " does not vote in all its partitions yet";
     const auto& join = joining_.present();
     if (caller.what == wish::voter && join.phase == join_phase::catching_up && join.partitions > 0)
       text += "; it has caught up with " + std::to_string(join.caught_up) + " of " + std::to_string(join.partitions)
-              + " partitions"
-              + (join.caught_up < join.partitions ? ". If this stays so, check the state machines here and on the "
-                                                    "leaders: one may hang, or refuse a snapshot"
-                                                  : "");
-    if (!caller.majority.holds())
-      text += "; the leave has not begun without an answer from " + names_of(caller.majority.silent());
+              + " partitions";
+    if (!caller.deadline.cause().empty())
+      text += "; " + caller.deadline.cause();
+    if (!may_begin(caller))
+      text += "; the leave has not begun, because the members have not all answered its check";
     if (caller.what == wish::left)
       text += "; the request is withdrawn";
     return core_.last_error().empty() ? text : text + "; last refusal: " + core_.last_error();
@@ -556,6 +571,8 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   own_membership core_;
   join_tracker joining_;
+  own_votes votes_;
+  bool has_replicas_ = false; ///< See `has_its_replicas`.
   std::vector<waiting> waiting_;
   liveness_view_ptr view_;          ///< Null: not known yet.
   std::set<partition_id> hindered_; ///< Partitions that cannot catch up.

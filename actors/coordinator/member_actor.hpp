@@ -16,7 +16,7 @@ struct system_leader_known {
   bool known = false; ///< True if this node knows a leader of partition 0.
 };
 
-/// Answered when this node is a voter of the cluster, or after the time-out.
+/// Answered when this node is a voter in the cluster and in its partitions, or after this time without progress.
 struct await_voter {
   std::chrono::milliseconds timeout{60'000};
 };
@@ -34,7 +34,7 @@ using join_observer = cafx::typed<void(join_progress)>;
 /// The answer to `change_membership` comes when the roster has the change, or after the time-out.
 using member_actor = cafx::typed<membership_result(change_membership), membership_result(await_voter), void(map_update),
                                  void(system_leader_known), void(join_hindered), void(liveness_changed),
-                                 void(wal_metadata_set), void(member_tick)>;
+                                 void(own_votes), void(wal_metadata_set), void(member_tick)>;
 
 /// Key in the log of a node that has left its cluster, and must not start again with this log.
 inline constexpr const char* left_cluster_key = "left_cluster";
@@ -44,7 +44,7 @@ struct member_parts {
   node_caller_actor caller;
   std::shared_ptr<const node_directory> links;
   wal_writer writer;            ///< Stores `left_cluster_key`.
-  caf::weak_actor_ptr observer; ///< A `join_observer` that answers `get_status`. Weak, because it owns this actor.
+  caf::weak_actor_ptr observer; ///< A `join_observer` and `status_actor`. Weak, because it owns this actor.
 };
 
 /// The actor ends with an exit message, and answers all callers before.
@@ -56,3 +56,4 @@ KOMMANDER_LOCAL_MESSAGE(20'300, kommander::system_leader_known)
 KOMMANDER_LOCAL_MESSAGE(20'301, kommander::await_voter)
 KOMMANDER_LOCAL_MESSAGE(20'302, kommander::join_hindered)
 KOMMANDER_LOCAL_MESSAGE(20'303, kommander::member_tick)
+KOMMANDER_LOCAL_MESSAGE(20'304, kommander::own_votes)

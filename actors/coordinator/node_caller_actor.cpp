@@ -7,6 +7,7 @@
 #include "actors/common/times.hpp"
 #include "actors/coordinator/founding_actor.hpp"
 #include "actors/peers/call_table.hpp"
+#include "actors/peers/relay_choice.hpp"
 #include "actors/peers/remote_leaders.hpp"
 #include "actors/replicated/map_command.hpp"
 
@@ -29,6 +30,9 @@ constexpr duration leader_check_delay_max = milliseconds{200};
 /// Maximum number of these questions at a time. They must leave room for the requests.
 constexpr std::size_t leader_checks_max = 128;
 
+/// Maximum number of third nodes that one request tries if this node has no connection to them either.
+constexpr unsigned relay_tries_max = 3;
+
 /// Minimum time between two log lines about invalid messages.
 constexpr duration complaint_interval = std::chrono::seconds{10};
 
@@ -41,20 +45,6 @@ struct leader_check {
   node_id silent;
 };
 
-struct open_request {
-  node_request what; ///< Without its content after it was sent.
-  std::variant<reply_promise<control_result>, reply_promise<range_part>, reply_promise<group_report>,
-               reply_promise<load_report>, reply_promise<progress_report>, reply_promise<founding_reply>,
-               reply_promise<forwarded_reply>, reply_promise<status_report>, leader_check>
-    promise;
-  partition_id elsewhere{}; ///< Partition of which node `asked` was believed to be the leader.
-  node_id asked{};
-  time_point lost_at = time_point::max();  ///< End of the wait for a former leader, or for a `leader_check`.
-  time_point check_at = time_point::max(); ///< Time of the next `leader_check`.
-  duration check_delay = leader_check_delay_min;
-  bool tells_leader = true; ///< False if a `leader_check` has found another leader than `asked`.
-};
-
 /// Request that this node carries out, for itself or for another node.
 struct served_call {
   node_id from;
@@ -63,30 +53,27 @@ struct served_call {
   bool is_own = false; ///< True if it is in `open_`, and did not come over a link.
 };
 
+/// With a `served_call`, this node passes the request of another node on.
+struct open_request {
+  node_request what; ///< Without its content after it was sent.
+  std::variant<reply_promise<control_result>, reply_promise<range_part>, reply_promise<group_report>,
+               reply_promise<load_report>, reply_promise<progress_report>, reply_promise<founding_reply>,
+               reply_promise<forwarded_reply>, reply_promise<status_report>, leader_check, served_call>
+    promise;
+  partition_id elsewhere{}; ///< Partition of which node `asked` was believed to be the leader.
+  node_id asked{};
+  time_point lost_at = time_point::max();  ///< End of the wait for a former leader, or for a `leader_check`.
+  time_point check_at = time_point::max(); ///< Time of the next `leader_check`.
+  duration check_delay = leader_check_delay_min;
+  bool tells_leader = true; ///< False if a `leader_check` has found another leader than `asked`.
+  node_id target{};         ///< Receiver without a connection, to which node `via` passes the request on. 0: none.
+  node_id via{};
+  unsigned relay_tries = 0;
+};
+
 template <class Reply>
 void give(reply_promise<Reply>& promise, node_reply&& reply) {
   promise.deliver(std::get<Reply>(std::move(reply)));
-}
-
-/// Returns a shorter answer, or a refusal. The status of a proposal must still tell the truth about its entries.
-bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
-  auto* forwarded = std::get_if<forwarded_reply>(&reply);
-  auto* batch =
-    forwarded != nullptr && forwarded->answer ? std::get_if<propose_batch_result>(&*forwarded->answer) : nullptr;
-  if (batch != nullptr) {
-    for (auto& result : batch->results) // the beginning of a reason still shows the refusal
-      result.reason.resize(std::min(result.reason.size(), bytes_max / 2 / batch->results.size() + 1));
-    if (auto body = encode(reply); body.size() <= bytes_max)
-      return body;
-  }
-  auto refuse = [&]<class Reply>(const Reply&) {
-    Reply refusal;
-    refusal.code = batch != nullptr ? status::replication_failed : status::payload_too_large;
-    refusal.reason = "the answer has " + std::to_string(size) + " bytes, and nodes send each other "
-                     + std::to_string(bytes_max) + " at most";
-    return encode(node_reply{std::move(refusal)});
-  };
-  return std::visit(refuse, reply);
 }
 
 class caller_impl final : public node_caller_actor::base {
@@ -144,13 +131,16 @@ private:
     auto id = table_.open(now());
     if (!id)
       return std::get<Reply>(refusal_of(what, status::proposal_queue_full, {},
-                                        "too many requests are open on this node; repeat the request later"));
+                                        std::to_string(parts_.open_max)
+                                          + " requests are open on this node, the maximum; repeat the request later"));
     auto partition = partition_of(what);
     auto promise = this->template make_response_promise<reply_promise<Reply>>();
     open_.emplace(id, open_request{std::move(what), promise});
     wake();
     if (is_same_node(contact, parts_.self))
       ask_here(id, open_.at(id));
+    else if (contact && std::is_same_v<Request, status_request>)
+      send_if_connected(contact, id);
     else if (contact)
       send_to(contact, partition, id);
     else
@@ -227,10 +217,23 @@ private:
   void send_waiting(node_id to, bool is_connected) {
     auto waiting = unsent_.extract(to);
     for (auto id : waiting.mapped())
-      if (auto found = open_.find(id); found != open_.end() && is_connected)
-        send_to(to, found->second.elsewhere, id);
-      else
-        refuse(id, status::node_is_not_leader, "there is no connection to " + parts_.links->short_name(to));
+      if (auto found = open_.find(id); found != open_.end())
+        is_connected ? send_to(to, partition_of(found->second.what), id) : send_around(id, found->second, to);
+  }
+
+  /// Tries a third node, which may reach both. It does not try a fourth one, so no request runs in a circle.
+  void send_around(call_id id, open_request& open, node_id missing) {
+    if (open.target)
+      relays_.failed(open.target, missing);
+    else
+      open.target = missing;
+    auto map = parts_.links->map();
+    auto may_try = map && !std::holds_alternative<served_call>(open.promise) && ++open.relay_tries <= relay_tries_max;
+    open.via = may_try ? relays_.choose(map->roster, parts_.self, open.target) : node_id{};
+    if (open.via)
+      return send_if_connected(open.via, id);
+    refuse(id, is_for_node(open.what) ? status::errored : status::node_is_not_leader,
+           "there is no connection to " + parts_.links->short_name(open.target));
   }
 
   void refuse_unlinked(call_id id, node_id to) {
@@ -243,7 +246,7 @@ private:
     if (!link)
       return refuse_unlinked(id, to);
     table_.sent(id, to);
-    send(link, link_send{{message(partition, to, node_call{id.value(), encode(what)})}});
+    send(link, link_send{{message(partition, to, node_call{id.value(), encode(what), open_.at(id).target})}});
     what = empty_like(what);
   }
 
@@ -353,9 +356,13 @@ private:
       return;
     if (const auto& open = found.mapped(); open.elsewhere && open.tells_leader)
       std::visit([&](const auto& any) { elsewhere_.told(open.elsewhere, open.asked, any.code, any.leader); }, reply);
+    if (std::visit([](const auto& any) { return any.code != status::success && !any.leader; }, reply))
+      relays_.failed(found.mapped().target, found.mapped().via);
     auto deliver = [&]<class Waiting>(Waiting& waiting) {
       if constexpr (std::is_same_v<Waiting, leader_check>)
         on_leader_checked(waiting, std::get<group_report>(reply));
+      else if constexpr (std::is_same_v<Waiting, served_call>)
+        end_call(waiting, std::move(reply));
       else
         give(waiting, std::move(reply));
     };
@@ -400,6 +407,8 @@ private:
                                               + parts_.links->short_name(parts_.self)));
       case call_table::admission::admitted: break;
     }
+    if (received.target && !is_for_all)
+      return relay(call, received.target, std::move(*what));
     if (auto* step = std::get_if<member_request>(&*what))
       return pass_on(call, std::move(*step));
     if (auto served_by = parts_.routes->find(partition); served_by || is_for_node(*what))
@@ -408,6 +417,17 @@ private:
       end_call(call, refusal_of(*what, status::unknown_partition, {},
                                 "partition " + to_string(partition) + " does not run on "
                                   + parts_.links->short_name(parts_.self)));
+  }
+
+  /// Sends the call once. A repetition could have a second effect that the caller does not know of.
+  void relay(const served_call& call, node_id target, node_request what) {
+    auto id = table_.open(now());
+    if (!id)
+      return end_call(call, refusal_of(what, status::proposal_queue_full, {},
+                                       parts_.links->short_name(parts_.self) + " has too many open requests"));
+    open_.emplace(id, open_request{std::move(what), call});
+    wake();
+    send_if_connected(target, id);
   }
 
   /// Passes a request of a node about itself to the leader of partition 0. The node need not be a member.
@@ -548,11 +568,6 @@ private:
 
   // -- values ---------------------------------------------------------------------------------------------------------
 
-  /// Returns a request of the same type without content, to free the memory of the content.
-  static node_request empty_like(const node_request& what) {
-    return std::visit([]<class Request>(const Request&) -> node_request { return Request{}; }, what);
-  }
-
   raft_message message(partition_id partition, node_id to, raft_message_body body) const {
     return {partition, parts_.self, to, {}, std::move(body)};
   }
@@ -563,6 +578,7 @@ private:
   std::map<call_id, open_request> open_;
   std::map<node_id, std::vector<call_id>> unsent_; ///< Requests that wait for the state of a link.
   remote_leaders elsewhere_;
+  relay_choice relays_;
   std::size_t leader_checks_ = 0;        ///< Open ones.
   std::uint64_t unreadable_ = 0;         ///< Number of invalid messages.
   std::optional<time_point> complained_; ///< Time of the last log line about them.

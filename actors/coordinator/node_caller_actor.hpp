@@ -1,7 +1,8 @@
 /// Sends requests to the leader of a partition, here or on another node, and answers the requests of other nodes.
 ///
 /// CAF's own requests between nodes would never end after a lost connection. So a call and its answer are separate
-/// messages, and each request ends in bounded time.
+/// messages, and each request ends in bounded time. Without a connection to the leader, or to the node of a
+/// `status_question`, the request goes through a third member.
 #pragma once
 
 #include <chrono>

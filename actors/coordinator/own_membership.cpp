@@ -16,9 +16,10 @@ void own_membership::hears_leader(bool has_leader) {
     unheard_since_ = now_;
 }
 
-void own_membership::leave() {
+void own_membership::leave(roster_version checked) {
+  begun_ = begun_ && leaves_;
   leaves_ = true;
-  begun_ = false;
+  checked_ = checked;
   stays_ = false;
   not_before_ = now_;
 }
@@ -65,6 +66,7 @@ std::optional<member_change> own_membership::take_request() {
   member_change change;
   change.what = asked_ = leaves_ ? member_step::leave : stays_ ? member_step::stay : member_step::join;
   change.node = options_.self.id;
+  change.expected = leaves_ ? checked_ : roster_version{};
   if (change.what == member_step::join) {
     change.address = options_.self.address;
     change.zone = options_.zone;

@@ -35,8 +35,9 @@ public:
   /// Takes whether this node knows a leader of partition 0.
   void hears_leader(bool has_leader);
 
-  /// Takes the wish of the application to leave the cluster, or to stay in it after all.
-  void leave();
+  /// Takes the wish of the application to leave the cluster, or to stay in it after all. `checked`: the version of the
+  /// roster in which the leave may begin. 0: any.
+  void leave(roster_version checked = {});
   void stay();
 
   void answered(const control_result& result);
@@ -96,6 +97,7 @@ private:
   member_options options_;
   cluster_roster roster_;
   bool leaves_ = false;
+  roster_version checked_;
   bool left_ = false;
   bool begun_ = false;                    ///< True if the leave was accepted.
   bool stays_ = false;                    ///< True if a leave must be withdrawn that was requested before.

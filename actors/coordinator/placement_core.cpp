@@ -64,6 +64,9 @@ void placement_core::follow_map() {
     const auto* partition = map_->find(entry.first);
     return partition == nullptr || partition->placement.version != entry.second;
   });
+  for (auto id : std::vector<partition_id>(known_.begin(), known_.end()))
+    if (map_->was_removed(id)) // the map may have forgotten it
+      drop(id);
   for (const auto& partition : map_->partitions)
     look_at(partition);
 }

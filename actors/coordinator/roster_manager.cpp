@@ -95,6 +95,9 @@ void roster_manager::follow_partitions() {
     set_due(id, added->second, now_);
   };
   add(system_partition);
+  for (auto next = groups_.begin(); next != groups_.end();)
+    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have forgotten it
+      drop_group(id);
   for (const auto& partition : map_->partitions) {
     if (partition.state == partition_state::removed || partition.placement.is_placed())
       drop_group(partition.id);
@@ -363,7 +366,14 @@ bool roster_manager::has_replicas(node_id id) const {
 std::optional<node_id> roster_manager::to_evict() const {
   if (!view_)
     return std::nullopt;
-  return whom_to_evict(map_->roster, *view_, {self_, options_.eviction_grace, leads_since_, answered_}, now_);
+  return whom_to_evict(map_->roster, *view_,
+                       {self_, options_.eviction_grace, leads_since_, answered_, options_.voters_min}, now_);
+}
+
+std::optional<node_id> roster_manager::spared() const {
+  if (!drives() || !view_ || to_evict())
+    return std::nullopt;
+  return whom_to_evict(map_->roster, *view_, {self_, options_.eviction_grace, leads_since_, answered_, 1}, now_);
 }
 
 /// The map will show the change. If it does not, the entry had no effect.

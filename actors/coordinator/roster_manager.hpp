@@ -28,6 +28,7 @@ struct membership_options {
   /// `requests_max` questions begin in each `backoff_min`.
   duration poll_interval = std::chrono::milliseconds{250};
   duration eviction_grace = std::chrono::minutes{2}; ///< Time after which a dead node is evicted. 0: never.
+  std::size_t voters_min = 3;                        ///< Minimum number of voters after an eviction.
   duration probe_timeout = std::chrono::seconds{2};  ///< Maximum wait for the answer of a node before its eviction.
   std::size_t requests_max = 64;                     ///< Maximum number of open requests. A group has at most one.
   duration backoff_min = std::chrono::milliseconds{50};
@@ -62,6 +63,9 @@ public:
 
   /// Returns the progress of each learner, ascending by id. Empty unless this node leads partition 0.
   [[nodiscard]] std::vector<learner_progress> progress() const;
+
+  /// Returns a dead voter that only `voters_min` keeps in the roster.
+  [[nodiscard]] std::optional<node_id> spared() const;
 
   [[nodiscard]] std::size_t requests_under_way() const noexcept {
     return requests_.size();

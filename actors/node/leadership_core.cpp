@@ -1,15 +1,36 @@
 #include "actors/node/leadership_core.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace kommander {
 
 // -- reports ------------------------------------------------------------------------------------------------------
 
+void leadership_core::add(partition_id partition, bool must_vote) {
+  slots_.try_emplace(partition);
+  auto& state = slots_.find(partition)->second;
+  change(state, state.known, must_vote);
+}
+
+void leadership_core::change(slot& state, const leadership& known, bool must_vote) {
+  ready_ -= is_ready(state) ? 1 : 0;
+  lacking_votes_ -= lacks_vote(state) ? 1 : 0;
+  state.known = known;
+  state.must_vote = must_vote;
+  ready_ += is_ready(state) ? 1 : 0;
+  lacking_votes_ += lacks_vote(state) ? 1 : 0;
+}
+
+std::optional<own_votes> leadership_core::take_vote_news() {
+  return std::exchange(told_votes_, votes()) != votes() ? std::optional{votes()} : std::nullopt;
+}
+
 std::optional<published_leader> leadership_core::remove(partition_id partition) {
   auto found = slots_.find(partition);
   if (found == slots_.end())
     return std::nullopt;
+  change(found->second, {}, false);
   auto news = learn(partition, found->second, {});
   slots_.extract(partition);
   failures_.erase(partition);
@@ -29,7 +50,12 @@ std::optional<published_leader> leadership_core::update(partition_id partition, 
     failures_.erase(partition);
   else
     failures_[partition] = report.halted;
-  return learn(partition, found->second, report);
+  auto restores = report.restoring > known.restoring;
+  auto news = learn(partition, found->second, report);
+  if (restores || ready_ > ready_most_)
+    advanced_at_ = now;
+  ready_most_ = std::max(ready_most_, ready_);
+  return news;
 }
 
 std::optional<published_leader> leadership_core::fail(partition_id partition, std::string reason) {
@@ -41,9 +67,8 @@ std::optional<published_leader> leadership_core::fail(partition_id partition, st
 }
 
 std::optional<published_leader> leadership_core::learn(partition_id partition, slot& state, const leadership& report) {
-  ready_ -= is_ready(state) ? 1 : 0;
-  state.known = report;
-  ready_ += is_ready(state) ? 1 : 0;
+  change(state, report, state.must_vote);
+  changed_.insert(partition);
   // This node is announced as leader only when it has applied everything that it inherited (design rule 4).
   auto visible = report.leader == self_ && !report.ready ? node_id{} : report.leader;
   if (visible == state.published && (!visible || report.term == state.published_term))
@@ -73,6 +98,13 @@ const std::string& leadership_core::failure(partition_id partition) const noexce
   return found == failures_.end() ? none : found->second;
 }
 
+std::vector<partition_id> leadership_core::partitions() const {
+  std::vector<partition_id> result;
+  for (const auto& [id, state] : slots_)
+    result.push_back(id);
+  return result;
+}
+
 std::vector<published_leader> leadership_core::published() const {
   std::vector<published_leader> result;
   for (const auto& [id, state] : slots_)
@@ -84,29 +116,74 @@ std::vector<published_leader> leadership_core::published() const {
 // -- waits --------------------------------------------------------------------------------------------------------
 
 void leadership_core::wait(waiter_id id, partition_id partition, duration stable_for, time_point deadline) {
-  waiters_.push_back({id, partition, stable_for, deadline});
+  add_waiter({id, partition, stable_for, deadline, time_point::min()});
+  by_partition_.emplace(partition, id);
 }
 
-void leadership_core::wait_for_all(waiter_id id, time_point deadline) {
-  waiters_.push_back({id, std::nullopt, duration{0}, deadline});
+void leadership_core::wait_for_all(waiter_id id, time_point deadline, duration patience) {
+  ready_most_ = for_all_.empty() ? ready_ : ready_most_;
+  add_waiter({id, std::nullopt, duration{0}, deadline, time_point::min(), patience});
+  for_all_.insert(id);
+}
+
+void leadership_core::add_waiter(const waiter& added) {
+  waiters_.emplace(added.id, added);
+  by_time_.emplace(added.due, added.id);
+}
+
+void leadership_core::cancel(waiter_id id) {
+  auto found = waiters_.extract(id);
+  if (found.empty())
+    return;
+  by_time_.erase({found.mapped().due, id});
+  if (found.mapped().partition)
+    by_partition_.erase({*found.mapped().partition, id});
+  for_all_.erase(id);
 }
 
 std::vector<wait_answer> leadership_core::take_answers(time_point now) {
   std::vector<wait_answer> result;
-  std::erase_if(waiters_, [&](const waiter& each) {
-    auto answer = judge(each, now);
-    if (answer)
+  for (auto id : take_concerned(now)) {
+    auto& waiting = waiters_.at(id);
+    if (!waiting.partition)
+      waiting.deadline = std::max(waiting.deadline, advanced_at_ + waiting.patience);
+    if (auto answer = judge(waiting, now)) {
       result.push_back(std::move(*answer));
-    return answer.has_value();
-  });
+      cancel(id);
+      continue;
+    }
+    by_time_.erase({waiting.due, id});
+    waiting.due = next_due(waiting, now);
+    by_time_.emplace(waiting.due, id);
+  }
   return result;
+}
+
+std::set<waiter_id> leadership_core::take_concerned(time_point now) {
+  std::set<waiter_id> result;
+  for (auto next = by_time_.begin(); next != by_time_.end() && next->first <= now; ++next)
+    result.insert(next->second);
+  for (auto partition : std::exchange(changed_, {}))
+    for (auto next = by_partition_.lower_bound({partition, {}}); next != by_partition_.end() && next->first == partition;
+         ++next)
+      result.insert(next->second);
+  if (!for_all_.empty() && judge_all(waiters_.at(*for_all_.begin())))
+    result.insert(for_all_.begin(), for_all_.end());
+  return result;
+}
+
+time_point leadership_core::next_due(const waiter& waiting, time_point now) const {
+  auto found = waiting.partition ? slots_.find(*waiting.partition) : slots_.end();
+  auto stable_at = found != slots_.end() ? found->second.settled_since + waiting.stable_for : now;
+  return stable_at > now ? std::min(stable_at, waiting.deadline) : waiting.deadline;
 }
 
 std::vector<wait_answer> leadership_core::end_all(status code, const std::string& reason) {
   std::vector<wait_answer> result;
-  for (const auto& each : waiters_)
-    result.push_back({each.id, code, {}, {}, reason});
-  waiters_.clear();
+  while (!waiters_.empty()) {
+    result.push_back({waiters_.begin()->first, code, {}, {}, reason});
+    cancel(result.back().id);
+  }
   return result;
 }
 
@@ -115,19 +192,28 @@ std::optional<wait_answer> leadership_core::judge(const waiter& waiting, time_po
   if (answer || now < waiting.deadline)
     return answer;
   wait_answer late{waiting.id, status::proposal_timeout, {}, {}, "there was no stable leader before the timeout"};
-  if (auto waits = std::ranges::find_if_not(slots_, [](const auto& x) { return is_ready(x.second); });
-      !waiting.partition && waits != slots_.end())
-    late.reason = "partition " + to_string(waits->first)
-                  + (waits->second.known.leader
-                       ? " has a leader, but its state machine on this node has not restored the entries before the "
-                         "timeout: check that it answers, or raise join_timeout"
-                       : " had no stable leader before the timeout");
+  if (!waiting.partition && ready_ < slots_.size())
+    late.reason = hindrance();
   const auto* known = waiting.partition ? find(*waiting.partition) : nullptr;
   if (known != nullptr && known->hands_over)
     late.code = status::transfer_in_progress;
   else if (known != nullptr)
     late.leader = known->leader;
   return late;
+}
+
+/// Describes the first partition that is not ready.
+std::string leadership_core::hindrance() const {
+  auto waits = std::ranges::find_if_not(slots_, [this](const auto& x) { return is_ready(x.second); });
+  const auto& known = waits->second.known;
+  auto name = "partition " + to_string(waits->first);
+  if (!known.leader)
+    return name + " had no stable leader before the timeout";
+  if (!known.restored)
+    return name + " has a leader, but its state machine on this node restores no entries: check that it answers";
+  if (lacks_vote(waits->second))
+    return name + " has a leader, but this node does not vote in it yet";
+  return "this node leads " + name + ", but does not accept proposals yet: a majority must store its first entry";
 }
 
 std::optional<wait_answer> leadership_core::judge_one(const waiter& waiting, time_point now) const {

@@ -74,6 +74,7 @@ node_impl::behavior_type node_impl::make_behavior() {
     [this](const read_barrier& x) { return on_read(x); },
     [this](const get_status& x) { return on_get_status(x); },
     [this](const get_partition_status& x) { return on_get_partition_status(x); },
+    [this](const get_diagnosis& x) { return delegate(diagnosis_, x); },
     [this](const get_settings&) { return present_settings(); },
     [this](const get_metrics&) { return on_get_metrics(); },
     [this](const get_partition_map&) { return hosting_.map() ? without_disks(*hosting_.map()) : partition_map{}; },
@@ -156,6 +157,7 @@ void node_impl::on_exit() {
   end_logs();
   end_links();
   caf::anon_send_exit(ticker_, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(diagnosis_, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(status_feed_, caf::exit_reason::user_shutdown);
   partitions_.clear();
   dropped_machines_.clear();
@@ -190,6 +192,7 @@ void node_impl::start_all() {
   options.poll_time = std::chrono::microseconds{config.wal_poll_microseconds};
   options.slow_write_log = config.slow_wal_log;
   options.counters = writer_counters_;
+  options.gauge = parts_.gauge;
   for (std::uint32_t i = 0; i < config.wal_writers; ++i)
     writers_.push_back(watch(spawn_wal_collector(system(), spawn_wal_writer(system(), parts_.log, options))));
   for (std::uint32_t i = 0; i < config.wal_readers; ++i)
@@ -205,6 +208,7 @@ void node_impl::start_all() {
     start_services();
   else
     start_founding();
+  diagnosis_ = spawn_diagnosis(system(), caf::weak_actor_ptr{ctrl()}, findings_);
   status_feed_ = spawn_status_feed(system(), caf::weak_actor_ptr{ctrl()});
   ticker_ = system().spawn(ticker, tick_interval(config), std::shared_ptr<const awake_partitions>{awake_},
                            caf::weak_actor_ptr{ctrl()});
@@ -279,6 +283,7 @@ void node_impl::start_caller() {
   forwards.links = parts_.links;
   forwards.routes = parts_.routes;
   forwards.budget = queued_;
+  forwards.clock = clock_;
   forwards.counters = counters_;
   forwards.timeout = config.proposal_timeout + call_slack / 2;
   forwards.attempt_timeout = config.start_election_timeout;
@@ -308,6 +313,7 @@ void node_impl::start_coordinator() {
   parts.members.promotion_lag = config.learner_promotion_lag;
   parts.members.stable_window = config.learner_promotion_stable_window;
   parts.members.eviction_grace = config.dead_member_eviction_grace;
+  parts.members.voters_min = config.eviction_voters_min;
   parts.balancer.self = parts_.self.id;
   parts.balancer.enabled = config.enable_leader_balancer;
   parts.balancer.interval = config.leader_balancer_interval;
@@ -405,6 +411,7 @@ void node_impl::on_log_down(std::vector<Handle>& all, std::size_t index, const c
   if (phase_ != node_phase::running)
     return;
   log_->critical("an actor of the log has ended: {}", cafx::describe(system(), reason));
+  parts_.disk->note_log_failure("an actor of the log has ended: " + cafx::describe(system(), reason));
   for (const auto& [id, partition] : partitions_)
     if (id.value() % all.size() == index)
       send_exit(partition.actor, caf::make_error(caf::sec::runtime_error, "its access to the log has ended"));
@@ -510,6 +517,7 @@ void node_impl::continue_stop() {
 
 /// Callers may still wait for answers that this actor awaits from its ended parts.
 void node_impl::end() {
+  lines_->sum_up();
   phase_ = node_phase::ended;
   cafx::fail_open_requests(*this);
   quit(exit_reason_);
@@ -541,6 +549,7 @@ void node_impl::refuse_late_joins() {
 }
 
 void node_impl::on_tick() {
+  lines_->tick(now());
   if (phase_ == node_phase::running && stop_deadline_ != time_point{})
     bound_hand_over();
   if (phase_ == node_phase::running) {
@@ -549,10 +558,16 @@ void node_impl::on_tick() {
     cut_off_if_replaced();
     relieve_leaders();
     renew_start();
+    watch_disks();
     refuse_late_joins();
+    end_orphaned_waits();
     for (auto& open : std::exchange(refused_transfers_, {}))
       forward_transfer(std::move(open));
     publish_metrics();
+    if (now() - diagnosed_at_ >= diagnosis_interval) {
+      diagnosed_at_ = now();
+      send(diagnosis_, diagnosis_tick{});
+    }
     return answer_waits();
   }
   if (phase_ == node_phase::ended || now() < stop_deadline_)

@@ -15,6 +15,9 @@ struct leadership {
   /// True if this replica needs compacted entries, and the leader's state machine exports no snapshot.
   bool snapshot_required = false;
   bool hands_over = false; ///< True if this node leads, but refuses proposals during a transfer of leadership.
+  /// True if this node votes in the last configuration of its log, which is committed. So it has all earlier entries.
+  bool votes = false;
+  log_index restoring = {}; ///< Last applied entry, until the replica is restored. Then 0.
 
   friend bool operator==(const leadership&, const leadership&) = default;
 };

@@ -89,7 +89,7 @@ void fields(Codec& codec, forwarded_request& request) {
 template <class Codec>
 void fields(Codec& codec, status_request& request) {
   codec.list(request.partitions, led_max);
-  codec(request.leading);
+  codec(request.brief);
 }
 
 /// The fields that all replies have.
@@ -114,7 +114,8 @@ void fields(Codec& codec, range_part& reply) {
 
 template <class Codec>
 void fields(Codec& codec, group_peer& peer) {
-  codec(peer.node, peer.known, peer.lag);
+  codec(peer.node, peer.known, peer.lag, peer.snapshot_bytes);
+  codec.text(peer.obstacle, reply_reason_bytes_max);
 }
 
 template <class Codec>
@@ -137,7 +138,7 @@ void fields(Codec& codec, led_load& load) {
 template <class Codec>
 void fields(Codec& codec, load_report& reply) {
   reply_fields(codec, reply);
-  codec(reply.reluctant, reply.leaders, reply.maintenance);
+  codec(reply.reluctant, reply.leaders, reply.maintenance, reply.joined);
   codec.list(reply.led, led_max);
   codec.require((reply.led.empty() || reply.led.front().partition)
                 && std::ranges::adjacent_find(reply.led, std::ranges::greater_equal{}, &led_load::partition)
@@ -148,6 +149,9 @@ template <class Codec>
 void fields(Codec& codec, progress_report& reply) {
   reply_fields(codec, reply);
   codec(reply.caught_up, reply.partitions);
+  time_span(codec, reply.idle);
+  codec.text(reply.hindrance, reply_reason_bytes_max);
+  codec.require(reply.idle.count() >= 0);
   codec.require(reply.caught_up <= reply.partitions);
 }
 
@@ -221,6 +225,30 @@ std::optional<node_request> decode_node_request(const bytes& data) {
 
 std::optional<node_reply> decode_node_reply(const bytes& data) {
   return decode_any<node_reply>(data);
+}
+
+bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
+  auto* forwarded = std::get_if<forwarded_reply>(&reply);
+  auto* batch =
+    forwarded != nullptr && forwarded->answer ? std::get_if<propose_batch_result>(&*forwarded->answer) : nullptr;
+  if (batch != nullptr) {
+    for (auto& result : batch->results) // the beginning of a reason still shows the refusal
+      result.reason.resize(std::min(result.reason.size(), bytes_max / 2 / batch->results.size() + 1));
+    if (auto body = encode(reply); body.size() <= bytes_max)
+      return body;
+  }
+  auto refuse = [&]<class Reply>(const Reply&) {
+    Reply refusal;
+    refusal.code = batch != nullptr ? status::replication_failed : status::payload_too_large;
+    refusal.reason = "the answer has " + std::to_string(size) + " bytes, and nodes send each other "
+                     + std::to_string(bytes_max) + " at most";
+    return encode(node_reply{std::move(refusal)});
+  };
+  return std::visit(refuse, reply);
+}
+
+node_request empty_like(const node_request& what) {
+  return std::visit([]<class Request>(const Request&) -> node_request { return Request{}; }, what);
 }
 
 // -- all kinds ---------------------------------------------------------------------------------------------------

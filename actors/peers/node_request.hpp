@@ -87,6 +87,8 @@ struct group_peer {
   node_id node;
   std::uint64_t lag = 0; ///< Entries of the leader, as of its last tick, that may be missing on the member's disk.
   bool known = false;    ///< True if the member has answered this leader recently. Otherwise `lag` is meaningless.
+  std::uint64_t snapshot_bytes = 0; ///< Learner: sent bytes of its present snapshot.
+  std::string obstacle = {};        ///< Learner: end of a sentence on what it waits for. Empty: only for entries.
 
   friend bool operator==(const group_peer&, const group_peer&) = default;
 };
@@ -141,24 +143,27 @@ struct load_report {
   std::vector<led_load> led; ///< Led partitions that accept proposals, without partition 0; ascending.
   std::uint64_t leaders = 0; ///< Number of all led partitions, with partition 0.
   bool maintenance = false;  ///< True if the node knows that it is in maintenance.
+  bool joined = false;       ///< True if the node votes in all partitions that it should have.
 
   friend bool operator==(const load_report&, const load_report&) = default;
 };
 
-/// Requests the progress of a learner, from the leader of partition 0.
+/// Requests the progress of a member that joins or leaves, from the leader of partition 0.
 struct progress_request {
   node_id node;
 
   friend bool operator==(const progress_request&, const progress_request&) = default;
 };
 
-/// `member_not_found`: the node is not a learner, as far as the answering node knows.
+/// `member_not_found`: the node is not a member, or the answering node does not lead partition 0.
 struct progress_report {
   status code = status::errored;
   node_id leader;
   std::string reason;
   std::uint64_t caught_up = 0;  ///< As in `join_progress`.
   std::uint64_t partitions = 0; ///< As in `join_progress`.
+  std::chrono::milliseconds idle{0}; ///< Time since the last progress.
+  std::string hindrance = {};        ///< Sentence on what the join or the leave waits for.
 
   friend bool operator==(const progress_report&, const progress_report&) = default;
 };
@@ -214,7 +219,7 @@ struct forwarded_reply {
 /// Requests the state of the receiving node, for a `get_status` that names it.
 struct status_request {
   std::vector<partition_id> partitions; ///< As in `get_status`.
-  bool leading = false;                 ///< As in `get_status`.
+  bool brief = false;                   ///< As in `get_status`.
 
   friend bool operator==(const status_request&, const status_request&) = default;
 };
@@ -250,6 +255,12 @@ bool answers(const node_reply& reply, const node_request& request) noexcept;
 /// Cuts the reason after 1,024 bytes.
 bytes encode(const node_request& request);
 bytes encode(const node_reply& reply);
+
+/// Returns a shorter answer, or a refusal. The status of a proposal must still tell the truth about its entries.
+bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max);
+
+/// Returns a request of the same type without content, to free the memory of the content.
+node_request empty_like(const node_request& what);
 
 /// Parse a message. Unset if it is invalid.
 std::optional<node_request> decode_node_request(const bytes& data);

@@ -83,7 +83,7 @@ struct member_change {
   endpoint address;        ///< Join.
   std::string zone;        ///< Join.
   bool evicted = false;    ///< Leave: true if another node requested it.
-  roster_version expected; ///< If set: refused unless it is the current version of the roster.
+  roster_version expected; ///< If set: refused in another version of the roster, unless a leave has begun.
   node_id replaces = {};   ///< Join: dead member with the same name and another disk, which must leave. 0: none.
   std::string name = {};   ///< Join: as in `member_info`.
   endpoint client = {};    ///< Join: as in `member_info`.

@@ -70,7 +70,7 @@ roster_outcome join(cluster_roster& roster, const member_change& change) {
   if (roster.members.size() >= members_max)
     return roster_refused(status::errored, name(change.node, change.name) + " cannot join: roster version "
                                              + to_string(roster.version) + " has the maximum of "
-                                             + std::to_string(members_max) + " members");
+                                             + std::to_string(members_max) + " members. Remove a member first");
   auto was_in_maintenance = namesake != roster.members.end() && namesake->maintenance; // for example of its disk
   if (namesake != roster.members.end()) {
     auto is_other_voter = [&](const member_info& member) {
@@ -224,13 +224,16 @@ cluster_roster first_roster(const std::vector<member_info>& members) {
 roster_outcome change_roster(cluster_roster& roster, const member_change& change) {
   if (!change.node)
     return roster_refused(status::invalid_argument, "the node id must not be 0");
-  if (change.expected && change.expected != roster.version)
+  // The version protects the start of a leave. Its repetitions must see how far it has come.
+  const auto* present = roster.find(change.node);
+  auto has_begun = change.what == member_step::leave && (present == nullptr || present->role == member_role::leaving);
+  if (change.expected && change.expected != roster.version && !has_begun)
     return roster_refused(status::stale_membership, "the change of " + name(roster, change) + " is for roster version "
                                                       + to_string(change.expected) + ", but the present one is "
                                                       + to_string(roster.version));
   if (change.what > member_step::end_maintenance)
     return roster_refused(status::invalid_argument, "there is no such step of " + name(roster, change));
-  auto* member = const_cast<member_info*>(roster.find(change.node)); // NOLINT: the roster is not const
+  auto* member = const_cast<member_info*>(present); // NOLINT: the roster is not const
   if (change.what == member_step::join) {
     if (auto wrong = wrong_with_address(change); !wrong.empty())
       return roster_refused(status::invalid_argument, member_name(roster, change.node) + " cannot join: " + wrong);

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 namespace ctl {
 
@@ -23,11 +24,55 @@ std::string name_of(partition_id id) {
   return "partition " + to_string(id);
 }
 
+/// Ends a wait after `timeout` without progress.
+class progress_limit {
+public:
+  progress_limit(session& cluster, std::chrono::seconds timeout) : cluster_{cluster}, timeout_{timeout} {
+    advanced();
+  }
+
+  void advanced() {
+    end_ = steady_clock::now() + timeout_;
+  }
+
+  /// True if none of the `open` pieces of work for which `is_awaited` holds has advanced in time. The leader of
+  /// partition 0 knows it, and is asked only when the time seems over.
+  template <class Predicate>
+  bool is_over(std::size_t open, Predicate is_awaited) {
+    if (steady_clock::now() < end_)
+      return false;
+    auto leader = cluster_.read(get_leader{system_partition}).leader.id;
+    auto answer = cluster_.ask(cluster_.any_node(), get_status{{system_partition}, leader});
+    if (!answer || answer->partitions.empty() || !answer->partitions.front().ready || open == 0)
+      return true;
+    auto stalled = answer->stalled;
+    auto is_whole = stalled.size() < stalled_work_max;
+    std::erase_if(stalled, [&](const stalled_work& work) { return !is_awaited(work); });
+    auto all_wait = !stalled.empty() && (stalled.size() >= open || !is_whole);
+    cause_ = all_wait ? ": " + stalled.front().cause : "";
+    end_ = steady_clock::now() + timeout_ - (all_wait ? stalled.back().stalled_for : milliseconds{0});
+    return steady_clock::now() >= end_;
+  }
+
+  /// Returns a colon and the cause. Empty: not known.
+  [[nodiscard]] const std::string& cause() const noexcept {
+    return cause_;
+  }
+
+private:
+  static constexpr std::size_t stalled_work_max = 64; ///< See `node_status::stalled`.
+
+  session& cluster_;
+  std::chrono::seconds timeout_;
+  steady_clock::time_point end_;
+  std::string cause_;
+};
+
 /// Waits for the end of an operation. Any node can tell it, so the loss of a node does no harm.
 change_result follow(session& cluster, const std::string& what, change_result last, std::chrono::seconds timeout) {
-  auto end = steady_clock::now() + timeout;
+  progress_limit limit{cluster, timeout};
   progress news;
-  while (steady_clock::now() < end) {
+  while (!limit.is_over(1, [id = last.operation](const stalled_work& work) { return work.operation == id; })) {
     news.show(what + ": " + std::string{to_string(last.phase)});
     auto answer = cluster.read(await_operation(last.operation, pause_between_looks), patience);
     if (answer.code == status::pending)
@@ -38,7 +83,8 @@ change_result follow(session& cluster, const std::string& what, change_result la
       std::this_thread::sleep_for(pause_between_looks);
   }
   last.code = status::pending;
-  last.reason = "operation " + to_string(last.operation) + " is still in progress. kommanderctl status shows it";
+  last.reason = "operation " + to_string(last.operation) + " is still in progress" + limit.cause()
+                + ". kommanderctl status shows it";
   return last;
 }
 
@@ -130,8 +176,8 @@ void remove(const options& line) {
     throw ending{exit_status::refused, name_of(id) + " owns key hashes " + to_string(found->range)
                                          + ": merge it into a neighbour, or add --allow-unowned-keys"};
   if (line.force) {
-    const auto seen = look_at(cluster);
-    auto leads = [&](const partition_view& x) { return x.id == id && x.leader_answers; };
+    const auto seen = diagnose(cluster);
+    auto leads = [&](const partition_diagnosis& x) { return x.partition == id && x.leader; };
     if (std::ranges::any_of(seen.partitions, leads))
       throw ending{exit_status::refused, name_of(id) + " has a leader: remove it without --force"};
     request = remove_lost(id, line.allow_unowned_keys);
@@ -205,13 +251,22 @@ void replicate(const options& line) {
   auto accepted = change(cluster, line, what, set_replication_factor(line.factor, id));
   after_acceptance(what, [&] {
     progress news;
-    auto end = steady_clock::now() + line.timeout;
-    auto count = [&] { return unsettled(cluster.read(get_partition_map{}), id, line.factor); };
-    for (auto left = count(); left > 0; left = count()) {
+    progress_limit time{cluster, line.timeout};
+    for (auto least = SIZE_MAX;;) {
+      auto map = cluster.read(get_partition_map{});
+      auto left = unsettled(map, id, line.factor);
+      if (left == 0)
+        return;
+      if (left < std::exchange(least, std::min(least, left)))
+        time.advanced();
       auto text = "replicas of " + counted(left, "partition") + " still move";
       news.show(what + ": " + text);
-      if (steady_clock::now() > end)
-        throw ending{exit_status::outcome_unknown, text + ". kommanderctl partitions shows them"};
+      auto moving = std::ranges::count_if(map.partitions, [](const partition_info& partition) {
+        return partition.state != partition_state::removed && partition.placement.phase != placement_phase::settled;
+      });
+      auto is_move = [](const stalled_work& work) { return work.kind == work_kind::replica_move; };
+      if (time.is_over(static_cast<std::size_t>(moving), is_move))
+        throw ending{exit_status::outcome_unknown, text + time.cause() + ". kommanderctl partitions shows them"};
       std::this_thread::sleep_for(pause_between_looks);
     }
   });

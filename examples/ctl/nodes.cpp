@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 namespace ctl {
 
@@ -24,15 +25,15 @@ constexpr milliseconds pause_between_tries{200};
 node_id leader_of(session& cluster, partition_id partition, node_id former = {}) {
   constexpr std::chrono::seconds election{10};
   for (auto end = steady_clock::now() + election;;) {
-    auto seen = look_at(cluster);
-    auto found = std::ranges::find(seen.partitions, partition, &partition_view::id);
+    auto seen = diagnose(cluster);
+    auto found = std::ranges::find(seen.partitions, partition, &partition_diagnosis::partition);
     if (found == seen.partitions.end())
       throw ending{exit_status::refused,
                    "there is no partition " + to_string(partition) + ". kommanderctl partitions lists all of them"};
     auto is_late = steady_clock::now() > end;
     if (found->leader && (found->leader != former || is_late))
       return found->leader;
-    if (is_late || !found->has_majority)
+    if (is_late || found->health == partition_health::no_majority)
       throw ending{exit_status::refused,
                    "partition " + to_string(partition) + " has no leader. kommanderctl status shows the cause"};
     std::this_thread::sleep_for(pause_between_tries);
@@ -62,12 +63,24 @@ std::vector<partition_id> led_by(session& cluster, const raft_actor& node) {
   return result;
 }
 
+/// Asks for a leave or a removal. The node delays its answer while the member's replicas move, so the request is repeated
+/// as long as the node runs. A repetition only waits for the same leave.
+result<membership_result> await_leave(session& cluster, const raft_actor& node, const change_membership& request) {
+  for (auto is_repeated = false;; is_repeated = true) {
+    auto answer = cluster.ask(node, request, request.timeout + patience);
+    if (is_repeated && answer && answer->code == status::member_not_found)
+      return membership_result{status::success, {}, {}};
+    if (answer || answer.error().code != status::proposal_timeout || !cluster.ask(node, get_membership{}))
+      return answer;
+  }
+}
+
 /// Removes a dead member. Repeats the request if its outcome is unknown, which does no harm: the node that leads
 /// partition 0 may have just died as well.
 result<membership_result> remove_dead(session& cluster, node_id id, milliseconds timeout) {
   auto end = steady_clock::now() + timeout;
   for (auto is_repeated = false;; is_repeated = true) {
-    auto answer = cluster.ask(cluster.any_node(), remove_member(id, timeout), timeout + patience);
+    auto answer = await_leave(cluster, cluster.any_node(), remove_member(id, timeout));
     auto code = answer ? answer->code : answer.error().code;
     if (is_repeated && code == status::member_not_found)
       return membership_result{status::success, {}, {}};
@@ -79,10 +92,9 @@ result<membership_result> remove_dead(session& cluster, node_id id, milliseconds
 /// Returns a warning if writes would end with the node. Empty: it can be stopped.
 std::string danger_of_stop(session& cluster, node_id id) {
   auto name = cluster.name_of(id);
-  auto needed = after_acceptance("the command for " + name, [&] { return partitions_that_need(look_at(cluster), id); });
-  return needed.empty() ? ""
-                        : "Do not stop " + name + " yet: " + partitions_text(needed)
-                            + " would have no majority. kommanderctl status shows the cause.";
+  auto verdict = after_acceptance("the command for " + name, [&] { return diagnose(cluster, {{id}}).without; });
+  return verdict.safe ? ""
+                      : "Do not stop " + name + " yet: " + verdict.reason + ". To wait: kommanderctl can-stop --wait " + name;
 }
 
 } // namespace
@@ -123,11 +135,14 @@ void drain(const options& line) {
                  name + " cannot be drained: " + node.error().message + ". If it is down, it leads no partition"};
   auto led = led_by(cluster, *node);
   auto total = led.size();
+  auto least = total;
   auto end = steady_clock::now() + line.timeout;
   std::string reason;
   progress news;
   for (; !led.empty(); led = led_by(cluster, *node)) {
     total = std::max(total, led.size());
+    if (led.size() < std::exchange(least, std::min(least, led.size())))
+      end = steady_clock::now() + line.timeout;
     for (auto partition : led) {
       news.show(name + ": " + std::to_string(total - led.size()) + " of " + counted(total, "leader")
                 + " transferred, now partition " + to_string(partition));
@@ -192,8 +207,7 @@ void remove_node(const options& line) {
   auto timeout = std::chrono::duration_cast<milliseconds>(line.timeout);
   progress news;
   news.show("removal of " + name + ": waiting until other nodes have its replicas");
-  auto answer =
-    node ? cluster.ask(*node, leave_cluster(timeout), timeout + patience) : remove_dead(cluster, member.id, timeout);
+  auto answer = node ? await_leave(cluster, *node, leave_cluster(timeout)) : remove_dead(cluster, member.id, timeout);
   news.end();
   check("removal of " + name, answer ? failure{answer->code, answer->reason} : answer.error());
   screen out;

@@ -109,7 +109,7 @@ void declare_common(CLI::App& app, raw_options& raw, options& out) {
   const auto* group = "Output and questions";
   app.add_flag("--json", out.json, "Print JSON for scripts")->group(group);
   app.add_flag("-y,--yes", out.yes, "Answer all questions with yes")->group(group);
-  app.add_option("--timeout", raw.timeout, "Time to wait for the end of an operation (default: 60)")
+  app.add_option("--timeout", raw.timeout, "Time to wait for an operation without progress (default: 60)")
     ->check(CLI::Range(1, 86'400))
     ->group(group)
     ->option_text("SECONDS");
@@ -174,6 +174,7 @@ private:
 
   void declare_look() {
     add(seeing, "status", "Show members, trouble and operations on one screen", show_status);
+    add(seeing, "health", "Show the findings. Exit status 1: a partition takes no writes", show_health);
     add(seeing, "members", "List the members", show_members);
     add(seeing, "partitions", "List the partitions, or the replicas of one", show_partitions)
       .add_option("PARTITION", out_.partition, "Number of a partition");
@@ -190,6 +191,9 @@ private:
   }
 
   void declare_nodes() {
+    auto& stop = add(moving, "can-stop", "Tell whether the others have caught up. Exit status 1: no", can_stop);
+    stop.add_option("NODE", out_.nodes, "Names or numbers of the members to stop together")->required();
+    stop.add_flag("--wait", out_.waits, "Ask again until they can stop, or until --timeout");
     add(moving, "drain", "Transfer all leaders away from a node", drain)
       .add_option("NODE", out_.node, "Name or number of a member")
       ->required();

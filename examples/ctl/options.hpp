@@ -17,7 +17,9 @@ struct options {
   access where;
   bool json = false;
   bool yes = false;                 ///< True if no command asks a question.
-  std::chrono::seconds timeout{60}; ///< Maximum time to wait for the end of an operation.
+  std::vector<std::string> nodes;   ///< Names or numbers of members, for can-stop.
+  bool waits = false;               ///< True if can-stop repeats its question until `timeout`.
+  std::chrono::seconds timeout{60}; ///< Maximum time to wait for an operation without progress.
 
   std::optional<std::uint64_t> partition;
   std::uint64_t other = 0; ///< Merge: the source. Split: the new partition. Create: its id. 0: the next free id.

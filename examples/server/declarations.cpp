@@ -48,6 +48,8 @@ constexpr setting_option setting_options[] = {
   {"--initial-cluster-partitions", "initial_partitions", groups::cluster},
   {"--replication-factor", "replication_factor", groups::cluster},
   {"--dead-member-eviction-grace", "dead_member_eviction_grace", groups::cluster},
+  {"--eviction-voters-min", "eviction_voters_min", groups::cluster},
+  {"--trust-moved-log", "trust_moved_log", groups::cluster},
   {"--start-record-interval", "start_record_interval", groups::timing},
   {"--heartbeat-interval", "heartbeat_interval", groups::timing},
   {"--check-leader-interval", "check_leader_interval", groups::timing},

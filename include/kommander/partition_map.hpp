@@ -5,6 +5,7 @@
 /// a range of hashes, without overlaps. Unrouted partitions own no keys.
 #pragma once
 
+#include <chrono>
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -225,8 +226,8 @@ struct cluster_roster {
 /// Progress of a node that joins the cluster.
 enum class join_phase : std::uint8_t {
   asking = 0,      ///< The node asks known members to accept it, or does not know yet that they have.
-  catching_up = 1, ///< The node is a learner.
-  voter = 2,       ///< The node has joined.
+  catching_up = 1, ///< The node is a learner, or does not vote in all its partitions yet.
+  voter = 2,       ///< The node has joined: it has the data of all its partitions, and votes in them.
 };
 
 std::string_view to_string(join_phase x) noexcept;
@@ -241,12 +242,32 @@ struct join_progress {
   friend bool operator==(const join_progress&, const join_progress&) = default;
 };
 
+/// Kind of the work that the leader of partition 0 drives.
+enum class work_kind : std::uint8_t {
+  operation = 0,    ///< A split, a merge or the removal of a partition.
+  replica_move = 1, ///< A change of the replicas of one partition.
+  join = 2,         ///< A learner catches up.
+  leave = 3,        ///< A member leaves, or is removed.
+};
+
+std::string_view to_string(work_kind x) noexcept;
+
+/// Work that has begun, and has made no progress for at least a second.
+struct stalled_work {
+  work_kind kind = work_kind::operation;
+  operation_id operation;                   ///< Id of the operation. 0: another kind of work.
+  partition_id partition;                   ///< Source of an operation, or the partition that the work waits for.
+  node_id node;                             ///< Member that joins, leaves or receives a replica. 0: none.
+  std::chrono::milliseconds stalled_for{0}; ///< Time since the last progress, or since the election of this leader.
+  std::string cause;                        ///< One sentence that names the work and the cause, for the user.
+};
+
 /// Version of the partition map.
 struct partition_map {
   map_version version;                    ///< 0: this node does not know the map yet.
-  std::vector<partition_info> partitions; ///< Ascending by id, including removed ones and without partition 0.
+  std::vector<partition_info> partitions; ///< Ascending by id, with some removed ones and without partition 0.
   std::vector<operation_info> operations; ///< Ascending by id: all operations in progress and the last 64 others.
-  partition_id next_id{1};                ///< Id of the next partition that is created without an id.
+  partition_id next_id{1};                ///< Id of the next partition without a chosen id. All lower ids are used.
   std::uint32_t replication_factor = 0;   ///< Wanted replicas per partition. 0: one on every member.
   cluster_roster roster;                  ///< Members of the cluster.
   std::uint64_t cluster = 0;              ///< Random id of the cluster. 0 only in tests.
@@ -254,8 +275,12 @@ struct partition_map {
   /// Newest format that all members read. It never falls. Features of a later release wait for its format.
   std::uint8_t format = 1;
 
-  /// Returns null if there never was a partition with this id.
+  /// Returns null if there never was a partition with this id. The map also forgets a removed partition with an id
+  /// below `next_id`, when none of `operations` names it.
   [[nodiscard]] const partition_info* find(partition_id id) const noexcept;
+
+  /// True if a partition with this id existed and is removed, however long ago.
+  [[nodiscard]] bool was_removed(partition_id id) const noexcept;
 
   /// Returns the owner of a key hash, or null if its partition was removed together with the keys.
   [[nodiscard]] const partition_info* route(std::uint32_t key_hash) const noexcept;

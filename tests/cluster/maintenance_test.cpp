@@ -115,7 +115,11 @@ CAF_TEST(nodes in maintenance lead if all others are gone and hand over when one
 }
 
 CAF_TEST(a dead node can begin maintenance and is not evicted) {
-  keyed_cluster x{{.seed = 6, .partitions = 1, .adjust = [](auto& config) { config.dead_member_eviction_grace = 5s; }}};
+  auto evicts = [](raft_config& config) {
+    config.dead_member_eviction_grace = 5s;
+    config.eviction_voters_min = 2;
+  };
+  keyed_cluster x{{.seed = 6, .partitions = 1, .adjust = evicts}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 10));
   x.nodes->crash(2);

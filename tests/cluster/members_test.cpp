@@ -132,7 +132,7 @@ CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
   CAF_REQUIRE(x.wait_for_voters({1, 2}));
   x.nodes->crash(2);
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::insufficient_voters);
-  CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{2}, 5s)).code, status::proposal_timeout);
+  CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{2}, 5s)).code, status::insufficient_voters);
   x.nodes->crash(1);
   CAF_REQUIRE(x.nodes->start(1).ok());
   CAF_REQUIRE(x.nodes->start(2).ok());
@@ -149,6 +149,7 @@ CAF_TEST(a leave that has begun and does not end in time is withdrawn) {
   x.nodes->lose<>();
   x.nodes->scheduler.run_for(30s);
   CAF_CHECK(x.wait_for_voters({1, 2, 3}));
+  CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::success);
 }
 
 CAF_TEST(a leave goes on while any of its requests waits) {
@@ -247,7 +248,7 @@ CAF_TEST(no leave begins that needs a member which has crashed unnoticed) {
   auto first = x.nodes->ask<membership_result>(x.nodes->node(1), leave_cluster(20s));
   auto second = x.nodes->ask<membership_result>(x.nodes->node(1), remove_member(node_id{2}, 100ms));
   CAF_CHECK_EQUAL(x.nodes->await(first).code, status::insufficient_voters);
-  CAF_CHECK_NOT_EQUAL(x.nodes->await(second).reason.find("without an answer from n3"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(x.nodes->await(second).reason.find("the leave has not begun"), std::string::npos);
   CAF_CHECK_EQUAL(x.roster().in_role(member_role::voter).size(), 3u);
 }
 

@@ -77,9 +77,9 @@ CAF_TEST(names and addresses of a node must be valid) {
     {[](auto& x) { x.cluster_id = ""; }, "cluster_id is \"\", but must be 1 to 64 bytes of text"},
     {[](auto& x) { x.cluster_id = std::string(65, 'c'); },
      "cluster_id is \"" + std::string(65, 'c') + "\", but must be 1 to 64 bytes of text"},
-    {[](auto& x) { x.initial_partitions = 100'000; }, ""},
-    {[](auto& x) { x.initial_partitions = 0; }, "initial_partitions is 0, but must be 1 to 100000"},
-    {[](auto& x) { x.initial_partitions = 100'001; }, "initial_partitions is 100001, but must be 1 to 100000"},
+    {[](auto& x) { x.initial_partitions = 65'536; }, ""},
+    {[](auto& x) { x.initial_partitions = 0; }, "initial_partitions is 0, but must be 1 to 65536"},
+    {[](auto& x) { x.initial_partitions = 65'537; }, "initial_partitions is 65537, but must be 1 to 65536"},
   });
 }
 
@@ -150,7 +150,6 @@ CAF_TEST(each duration is positive and at most a day) {
     {"suspicion_timeout", &raft_config::suspicion_timeout},
     {"gossip_interval", &raft_config::gossip_interval},
     {"learner_promotion_stable_window", &raft_config::learner_promotion_stable_window},
-    {"dead_member_eviction_grace", &raft_config::dead_member_eviction_grace},
     {"leader_balancer_interval", &raft_config::leader_balancer_interval},
     {"leader_balancer_cooldown", &raft_config::leader_balancer_cooldown},
     {"replica_balancer_interval", &raft_config::replica_balancer_interval},
@@ -167,6 +166,14 @@ CAF_TEST(each duration is positive and at most a day) {
     for (auto value : {milliseconds{0}, milliseconds{-1}, milliseconds{hours{24}} + milliseconds{1}})
       check_all({{[member = field, value](auto& x) { x.*member = value; },
                   name + " is " + std::to_string(value.count()) + " ms, but " + duration_rule}});
+}
+
+CAF_TEST(eviction can be switched off and leaves at least one voter) {
+  raft_config config;
+  config.dead_member_eviction_grace = milliseconds{0};
+  CAF_CHECK(config.validate().ok());
+  config.eviction_voters_min = 0;
+  CAF_CHECK(!config.validate().ok());
 }
 
 CAF_TEST(heartbeats and ticks are shorter than the election timeout) {
@@ -251,7 +258,7 @@ CAF_TEST(there is at least one writer and one reader of the log) {
     {[](auto& x) { x.wal_writers = 1, x.wal_readers = 1, x.wal_group_partitions_max = 1; }, ""},
     {[](auto& x) { x.wal_writers = 0; }, "wal_writers is 0, but must be 1 to 64"},
     {[](auto& x) { x.wal_readers = 65; }, "wal_readers is 65, but must be 1 to 64"},
-    {[](auto& x) { x.wal_group_partitions_max = 0; }, "wal_group_partitions_max is 0, but must be 1 to 100000"},
+    {[](auto& x) { x.wal_group_partitions_max = 0; }, "wal_group_partitions_max is 0, but must be 1 to 65536"},
     {[](auto& x) { x.wal_group_linger = milliseconds{999}; }, ""},
     {[](auto& x) { x.wal_group_linger = milliseconds{-1}; }, "wal_group_linger is -1 ms, but must be 0 ms to 1 s"},
     {[](auto& x) { x.wal_group_linger = milliseconds{1000}; },
@@ -286,7 +293,6 @@ CAF_TEST(compaction steps are positive and a snapshot chunk fits into a message)
     {[](auto& x) { x.snapshot_chunk_bytes = 5 << 20, x.link_window_bytes = 5 << 20; }, ""},
     {[](auto& x) { x.snapshot_chunk_bytes = (4 << 20) + 1, x.link_window_bytes = 4 << 20; },
      "snapshot_chunk_bytes is 4194305, but must not be above link_window_bytes, which is 4 MiB"},
-    {[](auto& x) { x.snapshot_bytes_max = 0; }, "snapshot_bytes_max is 0, but must be a number from 1"},
   });
 }
 

@@ -397,7 +397,7 @@ CAF_TEST(without an export of the state machine the operation is rolled back) {
 
 // -- time and limits ------------------------------------------------------------------------------------------------
 
-CAF_TEST(an operation that takes too long is rolled back with its last error) {
+CAF_TEST(an operation without progress is rolled back with its last error) {
   auto x = copying_split();
   x.asked();
   x.refuse_export(status::unknown_partition, "it has not started yet");
@@ -406,8 +406,8 @@ CAF_TEST(an operation that takes too long is rolled back with its last error) {
   x.pass(milliseconds{1});
   CAF_CHECK_EQUAL(
     x.asked(),
-    "advance 2 copying > rolling_back: the operation did not end in time; last error: it has not started yet. "
-    "It has copied 0 bytes, and stands still. Check export_range of partition 1 and import_range of partition 2");
+    "advance 2 copying > rolling_back: the operation made no progress for operation_timeout: the copy stands still "
+    "after 0 bytes; last error: it has not started yet. Check export_range of partition 1");
   x.advance();
   x.pass(seconds{120});
   CAF_CHECK_EQUAL(x.asked(), "unfence 1 g3");
@@ -425,12 +425,46 @@ CAF_TEST(at most four operations copy at a time and others do not fence) {
   x.show();
   CAF_CHECK_EQUAL(x.asked(), "unfence 2 g3, fence 5 g2");
   x.pass(seconds{2});
-  CAF_CHECK_EQUAL(x.asked(),
-                  "advance 2 fencing > rolling_back: the operation did not end in time, "
-                  "advance 4 fencing > rolling_back: the operation did not end in time, "
-                  "advance 5 fencing > rolling_back: the operation did not end in time, "
-                  "advance 8 fencing > rolling_back: the operation did not end in time. If a majority of the "
-                  "partition's disks is lost for good, remove it by force"); // not 6 and 7: they waited
+  auto given_up = [](int operation, int partition) {
+    return "advance " + std::to_string(operation) + " fencing > rolling_back: the operation made no progress for "
+           + "operation_timeout: partition " + std::to_string(partition) + " does not commit its step";
+  };
+  CAF_CHECK_EQUAL(x.asked(), given_up(2, 1) + ", " + given_up(4, 3) + ", " + given_up(5, 4) + ", " + given_up(8, 7)
+                               + ". If a majority of the partition's disks is lost for good, remove it by force");
+  auto queued = x.core.open_work().at(5); // operations 6 and 7 have waited
+  CAF_CHECK(queued.cause.ends_with("the copies of other operations must end first"));
+  CAF_CHECK(queued.stalled_for == seconds{2});
+}
+
+CAF_TEST(a copy continues as long as it imports data and tells since when it waits) {
+  auto x = copying_split();
+  for (auto i = 1; i <= 100; ++i) {
+    x.asked();
+    x.pass(seconds{59});
+    x.give("a", std::to_string(i));
+    x.asked();
+    x.answer("import");
+  }
+  x.asked();
+  x.give("a", "last");
+  x.pass(seconds{30});
+  auto work = x.core.open_work().at(0);
+  CAF_CHECK(work.operation == operation_id{2} && work.stalled_for == seconds{30});
+  CAF_CHECK_EQUAL(work.cause, "operation 2 (split of partition 1) waits in phase copying: the copy stands still after "
+                              "100 bytes. Check import_range of partition 2");
+}
+
+CAF_TEST(empty parts without end are no progress) {
+  auto x = copying_split();
+  for (auto i = 1; i < 60; ++i) {
+    x.asked();
+    x.pass(seconds{1});
+    x.give("", std::to_string(i));
+    x.asked();
+    x.answer("import");
+  }
+  x.pass(seconds{1});
+  CAF_CHECK(x.asked().starts_with("advance 2 copying > rolling_back: the operation made no progress"));
 }
 
 CAF_TEST(operations that have fenced go first) {

@@ -177,11 +177,29 @@ CAF_TEST(a member is evicted only if a majority of the others is alive) {
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "");
   x.believe(5, liveness::alive);
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "evict 3, remove 3, evict 4, remove 4");
-  stage two{1, 2};
+  stage two{1, 2, {.self = {}, .voters_min = 1}};
   two.lead();
   two.grant_all();
   two.believe(2, liveness::dead);
   CAF_CHECK_EQUAL(two.run(grace, seconds{1}), "evict 2, remove 2"); // one of one
+}
+
+CAF_TEST(a dead voter stays while too few would remain and goes when a new node votes) {
+  stage x{1, 3};
+  x.lead();
+  x.grant_all();
+  x.believe(3, liveness::dead);
+  x.run(grace - seconds{1}, seconds{1});
+  CAF_CHECK(!x.core.spared());
+  CAF_CHECK_EQUAL(x.run(10 * grace, seconds{1}), "");
+  CAF_CHECK(x.core.spared() == node_id{3});
+  x.commit(joining(4));
+  x.show_liveness();
+  CAF_CHECK_EQUAL(x.run(seconds{10}), "promote 4, evict 3, remove 3");
+  CAF_CHECK(!x.core.spared());
+  x.commit(joining(5));
+  x.believe(5, liveness::dead);
+  CAF_CHECK_EQUAL(x.run(grace + seconds{1}, seconds{1}), "evict 5, remove 5"); // a learner does not count
 }
 
 CAF_TEST(a new leader restarts the grace of all members) {

@@ -33,6 +33,7 @@ model_roster::model_roster(std::uint64_t seed) : random_{seed, 23} {
   options_.requests_max = random_.log_between(1, 64);
   options_.stable_window = std::chrono::milliseconds{random_.between(0, 1000)};
   options_.eviction_grace = std::chrono::milliseconds{random_.chance(0.1) ? 0 : random_.between(500, 3000)};
+  options_.voters_min = 1; // a dead member must not stay for good
   options_.probe_timeout = options_.eviction_grace / 4;
   placement_.requests_max = random_.log_between(1, 32);
   placement_.moves_max = random_.between(1, 4);

@@ -321,6 +321,21 @@ CAF_TEST(replicas move for an even distribution only in a stable cluster) {
   CAF_CHECK_EQUAL(x.asked(), "1 adding 2");
 }
 
+CAF_TEST(a partition that the map has forgotten needs no requests) {
+  stage x{3, 2, 2, {.balance = false}};
+  x.lead();
+  CAF_CHECK_EQUAL(x.asked(), "1: 1 2, 2: 1 3");
+  x.story.finish(x.story.remove(1));
+  x.story.forget_removed();
+  CAF_REQUIRE(x.story.state.map().find(partition_id{1}) == nullptr);
+  x.show();
+  x.reached("1: 1 2");
+  x.reached("2: 1 3");
+  x.pass(seconds{10});
+  CAF_CHECK_EQUAL(x.asked(), "");
+  CAF_CHECK(!x.core.due());
+}
+
 CAF_TEST(a removed partition needs no requests) {
   stage x{3, 2, 2, {.balance = false}};
   x.lead();

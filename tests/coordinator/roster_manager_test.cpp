@@ -109,6 +109,19 @@ CAF_TEST(an answer with other members counts as a failure) {
   x.core.answered(77, group_report{}); // an unknown number
 }
 
+CAF_TEST(a partition that the map has forgotten is not asked) {
+  stage x{2};
+  x.lead();
+  x.grant_all();
+  x.commit(map_create{});
+  CAF_CHECK_EQUAL(x.asked(), "3: 1 2 3");
+  x.story.finish(x.story.remove(3));
+  x.story.forget_removed();
+  CAF_REQUIRE(x.story.state.map().find(partition_id{3}) == nullptr);
+  x.show();
+  CAF_CHECK(!x.core.is_busy());
+}
+
 CAF_TEST(a created partition is asked and a removed one is not ) {
   stage x{2};
   x.lead();

@@ -46,6 +46,21 @@ CAF_TEST(a new leader is published once) {
   CAF_CHECK(!core.update(p, following(other, 3), at(1s)));
 }
 
+CAF_TEST(a hundred thousand waits end each at its own time and a cancelled one never) {
+  constexpr std::uint64_t count = 100'000; // a look at all of them for each one would take minutes
+  core.update(p, following(other, 3), at(0s));
+  for (std::uint64_t i = 1; i <= count; ++i) {
+    core.wait(waiter_id{i}, p, std::chrono::milliseconds{i}, at(1h));
+    CAF_REQUIRE(core.take_answers(at(0s)).empty());
+  }
+  core.cancel(waiter_id{count});
+  for (std::uint64_t i = 1; i < count; ++i) {
+    auto answers = core.take_answers(at(std::chrono::milliseconds{i}));
+    CAF_REQUIRE(answers.size() == 1 && answers.front().id == waiter_id{i} && answers.front().code == status::success);
+  }
+  CAF_CHECK(core.take_answers(at(2h)).empty());
+}
+
 CAF_TEST(the same leader in a new term is news) {
   core.update(p, following(other, 3), at(0s));
   CAF_CHECK(core.update(p, following(other, 4), at(1s)).has_value());
@@ -174,6 +189,39 @@ CAF_TEST(a wait for all that takes too long names the partition and what it lack
   auto restoring = following(other, 1);
   restoring.restored = false;
   CAF_CHECK(reason_with(restoring).starts_with("partition " + to_string(p) + " has a leader, but its state machine"));
+}
+
+CAF_TEST(a wait for all needs the votes of this node and the readiness of its leaders) {
+  core.update(partition_id{0}, leading(1, false), at(0s));
+  core.update(p, following(other, 1), at(0s));
+  core.wait_for_all(waiter_id{7}, at(10s));
+  CAF_CHECK(core.take_answers(at(1s)).empty());
+  core.add(p, true);
+  core.update(partition_id{0}, leading(1, true), at(1s));
+  CAF_CHECK(core.take_answers(at(1s)).empty());
+  CAF_CHECK(!core.votes().are_complete);
+  auto voting = following(other, 1);
+  voting.votes = true;
+  core.update(p, voting, at(2s));
+  CAF_CHECK(core.take_answers(at(2s)).at(0).code == status::success);
+  CAF_CHECK(core.take_vote_news()->are_complete);
+  CAF_CHECK(!core.take_vote_news());
+}
+
+CAF_TEST(a wait for all continues while a restore advances but not while a leader comes and goes) {
+  core.wait_for_all(waiter_id{7}, at(10s), 10s);
+  auto restoring = following(other, 1);
+  restoring.restored = false;
+  for (auto time = 5s; time <= 100s; time += 5s) {
+    ++restoring.restoring;
+    core.update(p, restoring, at(time));
+    core.update(partition_id{0}, following(other, 1), at(time));
+    CAF_CHECK(core.take_answers(at(time)).empty());
+  }
+  core.update(partition_id{0}, {}, at(105s));
+  core.update(partition_id{0}, following(other, 2), at(106s));
+  CAF_CHECK(core.take_answers(at(109s)).empty());
+  CAF_CHECK(core.take_answers(at(110s)).at(0).code == status::proposal_timeout);
 }
 
 CAF_TEST(a wait for all fails if a partition has stopped) {

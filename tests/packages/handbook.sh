@@ -74,6 +74,7 @@ on 1 "$(block restart $handbook)"
 
 step "a node gets an empty disk"
 on 3 "$(block new-disk $handbook)"
+cluster "$(block next-disk $handbook)"
 await '4 of 4 members up' 'kommanderctl status'
 
 step "the fourth node leaves"

@@ -31,7 +31,7 @@ bool await_in_groups(cluster& servers, client& user, std::size_t node, bool want
 
 CAF_TEST(a killed server is removed and joins again by itself when it returns and votes) {
   cluster_options options{.partitions = 2};
-  options.arguments = {"--dead-member-eviction-grace=1000"};
+  options.arguments = {"--dead-member-eviction-grace=1000", "--eviction-voters-min=2"};
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);
@@ -59,7 +59,7 @@ CAF_TEST(a killed server is removed and joins again by itself when it returns an
 
 CAF_TEST(a stopped server is removed and joins again when it continues) {
   cluster_options options{.partitions = 1};
-  options.arguments = {"--dead-member-eviction-grace=1000"};
+  options.arguments = {"--dead-member-eviction-grace=1000", "--eviction-voters-min=2"};
   with_cluster(options, [](cluster& servers, client& user) {
     user.run();
     user.await_progress(100);

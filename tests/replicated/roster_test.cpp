@@ -239,11 +239,26 @@ CAF_TEST(a step for another version is refused) {
   CAF_CHECK_EQUAL(x.word(change), "stale_membership");
 }
 
+CAF_TEST(of two leaves for one version only the first begins and it may be repeated) {
+  map_story x{1, 4};
+  auto leave_of = [](std::uint64_t id) {
+    auto change = step_of(step::leave, id);
+    change.expected = roster_version{1};
+    return change;
+  };
+  CAF_CHECK_EQUAL(x.word(leave_of(1)), "changed");
+  CAF_CHECK_EQUAL(x.word(leave_of(2)), "stale_membership");
+  CAF_CHECK_EQUAL(x.word(leave_of(1)), "drain_in_progress");
+  CAF_CHECK_EQUAL(x.word(step_of(step::remove, 1)), "changed");
+  CAF_CHECK_EQUAL(x.word(leave_of(1)), "member_not_found");
+}
+
 CAF_TEST(there are at most 64 members) {
   map_story x{1, 63};
   CAF_CHECK_EQUAL(x.word(joining(100)), "changed");
   CAF_CHECK_EQUAL(x.word(joining(101)), "errored");
-  CAF_CHECK_EQUAL(x.last.reason, "node 101 cannot join: roster version 2 has the maximum of 64 members");
+  CAF_CHECK_EQUAL(x.last.reason,
+                  "node 101 cannot join: roster version 2 has the maximum of 64 members. Remove a member first");
   CAF_CHECK_EQUAL(x.word(joining(100, "elsewhere")), "changed"); // already a member
   x.commit(step_of(step::leave, 100));
   CAF_CHECK_EQUAL(x.word(joining(101)), "errored"); // has not left yet

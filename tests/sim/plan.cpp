@@ -265,6 +265,7 @@ void draw_rosters(plan& x, const plan_overrides& overrides) {
   x.members.promotion_lag = x.placement.promotion_lag = random.log_between(1, 20);
   x.members.stable_window = ticks(random.between(0, 100));
   x.members.eviction_grace = ticks(random.log_between(50, 500));
+  x.members.voters_min = 1; // a missing node must be evicted in the end
   x.members.probe_timeout = ticks(random.log_between(20, 100));
   x.members.requests_max = random.log_between(1, 16);
   x.members.poll_interval = x.placement.poll_interval = ticks(random.log_between(5, 50));

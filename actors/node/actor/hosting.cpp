@@ -6,6 +6,7 @@
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/raft/configuration.hpp"
+#include "actors/wal_scheduler/disk_gauge.hpp"
 
 namespace kommander {
 
@@ -32,7 +33,7 @@ void node_impl::start_partition(partition_id id, recovered_partition found) {
   if (!machine)
     return start_failed(id, "the factory of state machines has returned none");
   if (!found.damage.empty())
-    log_->error("partition {}: {}. The other replicas send the missing entries", id.value(), found.damage);
+    lines_->error("partition {}: {}. The other replicas send the missing entries", id.value(), found.damage);
   auto divisible = static_cast<bool>(machine.divisible);
   auto drops = machine.drops;
   auto parts = parts_of(id, std::move(found), std::move(machine));
@@ -63,12 +64,16 @@ partition_parts node_impl::parts_of(partition_id id, recovered_partition found, 
   parts.seed = mixed_seed(parts_.seed, parts_.self.id, id);
   parts.payload_bytes_max = config.payload_bytes_max;
   parts.compaction = {config.compact_every_operations, config.compact_every_bytes, config.max_entries_per_compaction};
+  parts.tail = {config.log_tail_bytes_max, config.node_tail_bytes_max, config.compact_every_bytes, config.log_tail_grace};
+  parts.tails = tails_;
+  parts.snapshots = snapshots_;
   parts.undecided_proposals_max = config.undecided_proposals_max;
   parts.undecided_bytes_max = config.undecided_bytes_max;
   parts.disk_stall_timeout = config.disk_stall_timeout;
   parts.machine_stall_timeout = config.machine_stall_timeout;
   parts.slow_commits = slow_commits_;
   parts.counters = counters_;
+  parts.disk = parts_.disk;
   parts.proposals = std::make_shared<budget_share>(queued_);
   parts.writes = std::make_shared<budget_share>(writing_);
   parts.links = parts_.links;
@@ -76,6 +81,9 @@ partition_parts node_impl::parts_of(partition_id id, recovered_partition found, 
   parts.sends = sends_;
   parts.clock = clock_;
   parts.sleep = awake_;
+  parts.pace = pace_;
+  parts.options.paced = id != system_partition; // all others need its map
+  parts.lines = lines_;
   parts.writer = writer_of(id);
   parts.reader = reader_of(id);
   parts.machine = std::move(machine);
@@ -114,6 +122,15 @@ void node_impl::publish_routes() {
     send(partition, partition_tick{});
 }
 
+/// Quiesced partitions get no ticks, so they must learn that they should compact their logs, or hand over.
+void node_impl::watch_disks() {
+  if (readers_.back() && parts_.gauge->ask(now()))
+    send(readers_.back(), wal_measure{parts_.gauge});
+  if (parts_.disk->has_worsened())
+    for (const auto& [id, partition] : partitions_)
+      send(partition.actor, disk_worsened{});
+}
+
 // -- the map ------------------------------------------------------------------------------------------------------
 
 void node_impl::on_map_update(const map_update& update) {
@@ -128,15 +145,19 @@ void node_impl::on_map_update(const map_update& update) {
   send(coordinator_, update);
   follow_roster(update.map->roster);
   follow_maintenance();
-  send(member_, update);
+  leadership_.add(system_partition, true);
   for (const auto& partition : update.map->partitions) {
     if (partition.state == partition_state::removed || !partition.placement.hosts(parts_.self.id))
       publish(leadership_.remove(partition.id));
     else
-      leadership_.add(partition.id);
+      leadership_.add(partition.id, is_present_voter(partition.placement, parts_.self.id));
   }
+  for (auto id : leadership_.partitions())
+    if (update.map->was_removed(id)) // and forgotten by the map
+      publish(leadership_.remove(id));
   leadership_.know_all();
-  report_majorities();
+  tell_votes(); // before the map, which may ask for further votes
+  send(member_, update);
   host();
   answer_waits();
 }
@@ -201,8 +222,8 @@ void node_impl::end_partition(partition_id id) {
   auto found = partitions_.extract(id);
   if (!found)
     return hosting_.ended(id);
-  log_->info("partition {} {}", id.value(),
-             placed_elsewhere(id) != nullptr ? "has moved to other nodes" : "was removed");
+  lines_->info("partition {} {}", id.value(),
+               placed_elsewhere(id) != nullptr ? "has moved to other nodes" : "was removed");
   routes_are_old_ = true;
   send(found.mapped().actor, partition_stop{true});
   dropped_machines_.insert_or_assign(id, std::move(found.mapped().drops));

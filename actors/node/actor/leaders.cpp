@@ -17,14 +17,24 @@ bool others_are_in_maintenance(const partition_map& map, partition_id id, node_i
   return !others.empty() && std::ranges::includes(map.roster.in_maintenance(), others);
 }
 
+std::string too_many_waits() {
+  return std::to_string(waiting_requests_max) + " requests wait for leaders on this node, the maximum; repeat it later";
+}
+
 } // namespace
 
 caf::result<leader_result> node_impl::on_wait_for_leader(const wait_for_leader& query) {
   if (phase_ != node_phase::running)
     return leader_result{status::stopping, {}, {}, "this node is stopping"};
+  request_sender caller{current_sender()};
   auto promise = make_response_promise<leader_promise>();
-  leadership_.wait(add_wait(promise), query.partition, bounded(query.stable_for), now() + bounded(query.timeout));
+  auto id = add_wait(promise, std::move(caller));
+  leadership_.wait(id, query.partition, bounded(query.stable_for), now() + bounded(query.timeout));
   answer_waits();
+  if (waits_.size() > waiting_requests_max) { // a request that need not wait has its answer
+    leadership_.cancel(id);
+    deliver({{id, status::proposal_queue_full, {}, {}, too_many_waits()}});
+  }
   return promise;
 }
 
@@ -92,6 +102,8 @@ void node_impl::forward_transfer(open_transfer open) {
 caf::result<operation_result> node_impl::on_join() {
   if (phase_ != node_phase::running)
     return operation_result{status::stopping, "this node is stopping"};
+  if (waits_.size() + joining_callers_.size() >= waiting_requests_max)
+    return operation_result{status::proposal_queue_full, too_many_waits()};
   auto promise = make_response_promise<operation_promise>();
   if (member_)
     await_voter_role(promise);
@@ -101,14 +113,13 @@ caf::result<operation_result> node_impl::on_join() {
 }
 
 void node_impl::await_voter_role(operation_promise promise) {
-  auto deadline = now() + parts_.config.join_timeout;
   request(member_, caf::infinite, await_voter{parts_.config.join_timeout})
     .then(
       [=, this](const membership_result& answer) mutable {
         if (answer.code != status::success) {
           promise.deliver(operation_result{answer.code, answer.reason});
         } else {
-          leadership_.wait_for_all(add_wait(promise), deadline);
+          leadership_.wait_for_all(add_wait(promise), now() + parts_.config.join_timeout, parts_.config.join_timeout);
           answer_waits();
         }
       },
@@ -117,13 +128,28 @@ void node_impl::await_voter_role(operation_promise promise) {
       });
 }
 
-waiter_id node_impl::add_wait(wait_promise promise) {
+waiter_id node_impl::add_wait(wait_promise promise, request_sender caller) {
   auto id = ++last_wait_;
-  waits_.emplace(id, std::move(promise));
+  waits_.emplace(id, open_wait{std::move(promise), std::move(caller)});
   return id;
 }
 
+void node_impl::end_orphaned_waits() {
+  std::erase_if(waits_, [this](const auto& each) {
+    auto is_gone = each.second.sender.is_gone();
+    if (is_gone)
+      leadership_.cancel(each.first);
+    return is_gone;
+  });
+}
+
+void node_impl::tell_votes() {
+  if (auto news = member_ ? leadership_.take_vote_news() : std::nullopt)
+    send(member_, *news);
+}
+
 void node_impl::answer_waits() {
+  tell_votes();
   deliver(leadership_.take_answers(now()));
 }
 
@@ -132,7 +158,7 @@ void node_impl::deliver(const std::vector<wait_answer>& answers) {
     auto found = waits_.extract(answer.id);
     if (found.empty())
       continue;
-    auto* promise = std::get_if<leader_promise>(&found.mapped());
+    auto* promise = std::get_if<leader_promise>(&found.mapped().promise);
     if (promise != nullptr && answer.code == status::unknown_partition)
       promise->deliver(on_get_leader({answer.absent}));
     else if (promise != nullptr)
@@ -141,7 +167,7 @@ void node_impl::deliver(const std::vector<wait_answer>& answers) {
                                        ? answer.reason + parts_.links->silent_text() + awaited_text()
                                        : answer.reason});
     else
-      std::get<operation_promise>(found.mapped()).deliver(operation_result{answer.code, answer.reason});
+      std::get<operation_promise>(found.mapped().promise).deliver(operation_result{answer.code, answer.reason});
   }
 }
 
@@ -195,7 +221,7 @@ void node_impl::on_subscribe(const subscribe& subscription) {
 void node_impl::on_partition_failed(const partition_failed& event) {
   if (leadership_.find(event.partition) == nullptr)
     return; // it was removed
-  log_->error("partition {} has stopped on this node: {}", event.partition.value(), event.reason);
+  lines_->error("partition {} has stopped on this node: {}", event.partition.value(), event.reason);
   publish(leadership_.fail(event.partition, event.reason));
   publish(event);
   answer_waits();

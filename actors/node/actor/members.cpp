@@ -38,6 +38,7 @@ membership node_impl::present_membership() {
                       heard != time_point::min()};
     if (peer.heard)
       peer.silent_for = std::chrono::duration_cast<std::chrono::milliseconds>(now() - heard);
+    peer.other_disk = peer.heard && roster_.version && roster_.find(link.heard_as->load()) == nullptr;
     result.peers.push_back(std::move(peer));
   }
   return result;
@@ -276,6 +277,10 @@ void node_impl::end_old_links() {
 void node_impl::cut_off_if_replaced() {
   if (links_.empty() || !parts_.identity->is_replaced())
     return;
+  log_->critical("this process takes no part in its cluster any longer, because another member knows a later start from "
+                 "its disk, or from the original of its disk. End it. If no other process of this node takes part, "
+                 "start it with empty directories: it returns as a new member");
+  send(writers_.front(), wal_set_metadata{superseded_key, "1", caf::actor_cast<wal_metadata_client>(this)});
   for (const auto& [id, link] : links_) {
     demonitor(link.link.address());
     send_exit(link.link, caf::exit_reason::user_shutdown);
@@ -317,7 +322,6 @@ void node_impl::on_liveness(const liveness_changed& change) {
     if (peer.state != liveness::alive)
       silent.push_back(peer.node);
   parts_.links->set_silent(std::move(silent));
-  report_majorities();
   send(coordinator_, change);
   send(member_, change);
   for (auto peer : awake_->believe(change.view)) {
@@ -328,16 +332,6 @@ void node_impl::on_liveness(const liveness_changed& change) {
           known != nullptr && relies_on(*known, peer) && !awake_->is_awake(id))
         send(partition.actor, peer_suspected{peer});
   }
-}
-
-void node_impl::report_majorities() {
-  if (!hosting_.map())
-    return;
-  auto news = majorities_.look(*hosting_.map(), *liveness_);
-  for (const auto& text : news.lost)
-    log_->error("{}", text);
-  if (!news.regained.empty())
-    log_->info("{}", news.regained);
 }
 
 /// Partition 0 delivers the roster later. Until then, this node uses only the new addresses, which it may need to reach

@@ -19,15 +19,16 @@
 #include "actors/common/times.hpp"
 #include "actors/coordinator/coordinator_actor.hpp"
 #include "actors/coordinator/member_actor.hpp"
+#include "actors/diagnosis/diagnosis_actor.hpp"
 #include "actors/node/forwarder_actor.hpp"
 #include "actors/node/hosting_core.hpp"
 #include "actors/node/indexed_map.hpp"
 #include "actors/node/leadership_core.hpp"
-#include "actors/node/majority_watch.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/raft_actor.hpp"
 #include "actors/node/status_feed_actor.hpp"
 #include "actors/partition/actor/awake_partitions.hpp"
+#include "actors/peers/request_sender.hpp"
 #include "kommander/call.hpp"
 #include "kommander/detail/busy_actor.hpp"
 
@@ -39,6 +40,11 @@ using status_promise = caf::typed_response_promise<node_status>;
 
 /// Promise of a caller that waits in `leadership_core`.
 using wait_promise = std::variant<leader_promise, operation_promise>;
+
+struct open_wait {
+  wait_promise promise;
+  request_sender sender;
+};
 
 /// Maximum number of concurrent transfers, for a stop and for maintenance. A partition accepts no proposals during its
 /// transfer.
@@ -105,6 +111,7 @@ private:
   group_configuration first_group(partition_id id) const;
   void start_failed(partition_id id, const std::string& reason);
   void publish_routes();
+  void watch_disks();
   void on_map_update(const map_update& update);
   /// Carries out the orders of `hosting_`.
   void host();
@@ -231,7 +238,9 @@ private:
   leader_result on_is_leader(const is_leader& query) const;
   caf::result<operation_result> on_join();
   void await_voter_role(operation_promise promise);
-  waiter_id add_wait(wait_promise promise);
+  waiter_id add_wait(wait_promise promise, request_sender caller = {});
+  void end_orphaned_waits();
+  void tell_votes();
   void answer_waits();
   void deliver(const std::vector<wait_answer>& answers);
 
@@ -271,8 +280,6 @@ private:
 
   /// Suspicions only start elections earlier. They never change votes.
   void on_liveness(const liveness_changed& change);
-  /// Logs which partitions have lost a majority of their voters, and which have it again.
-  void report_majorities();
   void on_roster_heard(const roster_heard& heard);
   void wake_under_suspicion(partition_id partition, const leadership& report);
   [[nodiscard]] bool relies_on(const leadership& report, node_id peer) const noexcept;
@@ -280,14 +287,19 @@ private:
   // -- status and events ------------------------------------------------------------------------------------------
 
   caf::result<node_status> on_get_status(const get_status& query);
-  caf::result<node_status> ask_for_status(const get_status& query);
+  caf::result<node_status> ask_for_status(const get_status& query, std::shared_ptr<budget_share> charge);
+  /// Charges a request that describes partitions, for the life of the result. `asked`: length of its list, if any.
+  result<std::shared_ptr<budget_share>> admit_status(std::size_t asked);
   caf::result<status_report> on_status_request(const status_request& query);
-  std::set<partition_id> partitions_in(const std::vector<partition_id>& asked, bool leading) const;
+  /// Returns the partitions to ask. With `brief`, those that rest go to `resting` instead.
+  std::set<partition_id> partitions_in(const std::vector<partition_id>& asked, bool brief,
+                                       std::vector<resting_replica>& resting) const;
   caf::result<partition_status> on_get_partition_status(const get_partition_status& query);
   partition_status absent_status(partition_id id, const std::string& reason) const;
   node_settings present_settings() const;
   node_status own_status();
-  void describe_node(const std::vector<partition_id>& partitions, bool leading,
+  void add_stalled_work(node_status found, std::function<void(node_status&&)> next);
+  void describe_node(const std::vector<partition_id>& partitions, bool brief,
                      std::function<void(node_status&&)> next);
   void ask_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& wanted, std::function<void(node_status&&)> next);
@@ -378,19 +390,28 @@ private:
   std::shared_ptr<slow_operation_log> slow_commits_;
   std::shared_ptr<node_clock> clock_; ///< Source of the tickets of all partitions.
   std::shared_ptr<awake_partitions> awake_;
+  std::shared_ptr<node_pace> pace_ = std::make_shared<node_pace>();
+  std::shared_ptr<crowd_log> lines_ = std::make_shared<crowd_log>(component_logger("partition"));
   caf::intrusive_ptr<run_queue> runs_;
   caf::intrusive_ptr<send_queue> sends_;
   std::shared_ptr<node_budget> queued_;   ///< Budget for unanswered proposals.
   std::shared_ptr<node_budget> writing_;  ///< Budget for entries on their way to the disk.
+  /// Budget for open requests for the status, and for the partitions that they describe.
+  std::shared_ptr<node_budget> describing_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
+  std::shared_ptr<node_budget> tails_ = std::make_shared<node_budget>(queue_cost{}); ///< Bytes kept for followers.
+  std::shared_ptr<snapshot_gate> snapshots_ =
+    std::make_shared<snapshot_gate>(parts_.config.snapshot_sessions_max, parts_.config.snapshot_bytes_per_second);
   std::map<node_id, endpoint> found_;     ///< Contacts of the discovery.
   std::optional<join_progress> joining_;  ///< Last progress while this node joins.
   std::optional<time_point> measured_at_; ///< Time of the last measurement of the load.
   std::optional<time_point> stalled_at_;  ///< Last time when the disk was too slow.
   std::vector<event_listener> listeners_;
-  std::map<waiter_id, wait_promise> waits_;
+  std::map<waiter_id, open_wait> waits_;
   waiter_id last_wait_;
   std::vector<open_transfer> refused_transfers_; ///< To repeat at the next tick.
-  majority_watch majorities_;
+  diagnosis_actor diagnosis_;
+  std::shared_ptr<finding_counts> findings_ = std::make_shared<finding_counts>();
+  time_point diagnosed_at_ = now(); ///< Time of the last `diagnosis_tick`.
   bool is_renewing_ = false;            ///< True while a renewal is being stored.
   std::uint8_t format_ = parts_.format; ///< Newest format that the cluster uses, as far as this node knows.
   time_point renewed_at_{};             ///< Time of the last renewal, or of the start.

@@ -93,8 +93,10 @@ std::optional<propose_result> node_impl::charge(partition_id partition, queue_co
     target.proposed += cost.entries;
     return std::nullopt;
   }
-  return propose_result{
-    status::proposal_queue_full, {}, {}, {}, "the proposal queue of this node is full; repeat the request later"};
+  auto reason = "the proposal queue of this node is full; repeat the request later (node_queue_entries_max is "
+                + std::to_string(parts_.config.node_queue_entries_max) + ", node_queue_bytes_max is "
+                + std::to_string(parts_.config.node_queue_bytes_max) + ")";
+  return propose_result{status::proposal_queue_full, {}, {}, {}, std::move(reason)};
 }
 
 caf::result<pending_tickets> node_impl::on_get_pending_tickets(const get_pending_tickets& query) {
@@ -142,6 +144,7 @@ load_report node_impl::present_load() {
   result.code = status::success;
   result.reluctant = stalled_at_ && now() - *stalled_at_ < stall_counts_for;
   result.maintenance = is_in_maintenance() && to_relieve_.empty();
+  result.joined = leadership_.votes().are_complete && has_its_replicas(*hosting_.map(), parts_.self.id);
   for (const auto& [id, partition] : partitions_)
     if (const auto* known = leadership_.find(id); known != nullptr && known->leader == parts_.self.id)
       ++result.leaders;
@@ -188,7 +191,7 @@ operation_result node_impl::absence(partition_id partition) const {
   if (const auto* elsewhere = placed_elsewhere(partition))
     return {status::not_hosted,
             name + " is on " + parts_.links->short_names(without_disks(elsewhere->placement.replicas))};
-  if (hosting_.map()->find(partition) != nullptr)
+  if (hosting_.map()->was_removed(partition))
     return {status::unknown_partition, name + " was removed"};
   return {status::unknown_partition,
           "there is no " + name + "; this cluster has partitions " + partitions_text(*hosting_.map())};

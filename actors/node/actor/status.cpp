@@ -7,6 +7,7 @@
 #include "actors/node/metrics_text.hpp"
 #include "actors/node/status_encoding.hpp"
 #include "kommander/call.hpp"
+#include "kommander/detail/descriptors.hpp"
 
 namespace kommander {
 
@@ -18,22 +19,45 @@ void status_collector::add(partition_status answer) {
   done(std::move(result));
 }
 
+result<std::shared_ptr<budget_share>> node_impl::admit_status(std::size_t asked) {
+  constexpr std::size_t unknown_partitions_max = 1024;
+  auto known = hosting_.map() ? hosting_.map()->partitions.size() + 1 : partitions_.size();
+  if (asked > known + unknown_partitions_max)
+    return failure{status::invalid_argument, "the request names " + std::to_string(asked)
+                                               + " partitions, but this node knows only " + std::to_string(known)
+                                               + ": name existing ones, or none for all"};
+  auto charge = std::make_shared<budget_share>(describing_);
+  if (!charge->try_take({1, asked > 0 ? asked : known}))
+    return failure{status::proposal_queue_full,
+                   "too many requests for the status or the metrics are open on this node; repeat the request later"};
+  return charge;
+}
+
 caf::result<node_status> node_impl::on_get_status(const get_status& query) {
+  auto charge = admit_status(query.partitions.size());
+  if (!charge)
+    return error_of(charge.error());
   if (query.node && !is_same_node(query.node, parts_.self.id))
-    return ask_for_status(query);
+    return ask_for_status(query, *charge);
   auto promise = make_response_promise<status_promise>();
-  describe_node(query.partitions, query.leading,
-                [promise](node_status&& result) mutable { promise.deliver(std::move(result)); });
+  describe_node(query.partitions, query.brief,
+                [promise, open = *charge](node_status&& result) mutable { promise.deliver(std::move(result)); });
   return promise;
 }
 
-std::set<partition_id> node_impl::partitions_in(const std::vector<partition_id>& asked, bool leading) const {
+std::set<partition_id> node_impl::partitions_in(const std::vector<partition_id>& asked, bool brief,
+                                                std::vector<resting_replica>& resting) const {
   std::set<partition_id> wanted{asked.begin(), asked.end()};
   if (!wanted.empty())
     return wanted;
+  if (brief)
+    resting = awake_->resting();
+  std::erase_if(resting, [this](const resting_replica& replica) { // its state machine may have ended since
+    const auto* known = leadership_.find(replica.partition);
+    return known == nullptr || !known->halted.empty();
+  });
   for (const auto& [id, partition] : partitions_)
-    if (const auto* known = leadership_.find(id);
-        !leading || (known != nullptr && (known->leader == parts_.self.id || !known->halted.empty())))
+    if (!std::ranges::binary_search(resting, id, {}, &resting_replica::partition))
       wanted.insert(id);
   for (const auto& [id, reason] : leadership_.failures())
     wanted.insert(id);
@@ -41,7 +65,7 @@ std::set<partition_id> node_impl::partitions_in(const std::vector<partition_id>&
 }
 
 /// Asks another member. Without its answer, the caller gets an error with the reason.
-caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
+caf::result<node_status> node_impl::ask_for_status(const get_status& query, std::shared_ptr<budget_share> charge) {
   auto promise = make_response_promise<status_promise>();
   auto refuse_with = [=, name = parts_.links->short_name(query.node)](status code, const std::string& reason) mutable {
     promise.deliver(error_of({code, "there is no status of " + name + ": " + reason}));
@@ -51,9 +75,10 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
     return promise;
   }
   request(caller_, caf::infinite,
-          status_question{parts_.links->with_disk(query.node), {query.partitions, query.leading}})
+          status_question{parts_.links->with_disk(query.node), {query.partitions, query.brief}})
     .then(
       [=, this](const status_report& report) mutable {
+        charge->close();
         auto found = decode_node_status(report.content);
         if (report.code != status::success || !found)
           return refuse_with(report.code, report.code != status::success ? report.reason : "it cannot be read");
@@ -70,16 +95,21 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query) {
 
 /// Answers another member.
 caf::result<status_report> node_impl::on_status_request(const status_request& query) {
+  auto charge = admit_status(query.partitions.size());
+  if (!charge)
+    return status_report{charge.error().code, parts_.self.id, charge.error().message, {}};
   auto promise = make_response_promise<caf::typed_response_promise<status_report>>();
-  describe_node(query.partitions, query.leading, [promise, self = parts_.self.id](node_status&& found) mutable {
+  describe_node(query.partitions, query.brief, [promise, self = parts_.self.id, open = *charge](node_status&& found) mutable {
     promise.deliver(status_report{status::success, self, {}, encode(found)});
   });
   return promise;
 }
 
-void node_impl::describe_node(const std::vector<partition_id>& partitions, bool leading,
+void node_impl::describe_node(const std::vector<partition_id>& partitions, bool brief,
                               std::function<void(node_status&&)> next) {
-  ask_links([=, this, wanted = partitions_in(partitions, leading)](const std::vector<link_status>& links) {
+  std::vector<resting_replica> resting;
+  auto wanted = partitions_in(partitions, brief, resting);
+  ask_links([=, this](const std::vector<link_status>& links) {
     std::vector<node_id> disconnected;
     std::vector<std::string> refusals;
     for (const auto& link : links)
@@ -88,6 +118,7 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
                            + parts_.links->short_name(parts_.self.id) + ": " + link.refusal);
       else if (auto found = founding_refusals_.find(link.peer); link.connected && found != founding_refusals_.end())
         refusals.push_back(found->second);
+    auto identity = parts_.identity;
     auto check = [&](const auto& member) {
       auto name = without_disk(member.id);
       auto is_link = [name](const link_status& link) { return link.peer == name && link.connected; };
@@ -98,12 +129,27 @@ void node_impl::describe_node(const std::vector<partition_id>& partitions, bool 
       std::ranges::for_each(roster_.members, check);
     else
       std::ranges::for_each(parts_.contacts, check);
-    collect_status(wanted, [=](node_status&& found) {
+    collect_status(wanted, [=, this](node_status&& found) {
       found.disconnected = disconnected;
       found.refusals = refusals;
-      next(std::move(found));
+      found.superseded = identity->is_replaced();
+      found.resting = resting;
+      add_stalled_work(std::move(found), next);
     });
   });
+}
+
+void node_impl::add_stalled_work(node_status found, std::function<void(node_status&&)> next) {
+  if (!coordinator_ || phase_ != node_phase::running || !leadership_.led_for(system_partition, now()))
+    return next(std::move(found));
+  auto result = std::make_shared<node_status>(std::move(found));
+  request(coordinator_, caf::infinite, stall_question{})
+    .then(
+      [=](stall_list& answer) {
+        result->stalled = std::move(answer.work);
+        next(std::move(*result));
+      },
+      [=](const caf::error&) { next(std::move(*result)); });
 }
 
 /// Calls `next` with the state of all links, in the order of the nodes.
@@ -153,6 +199,12 @@ node_status node_impl::own_status() {
   result.cluster_id = parts_.config.cluster_id;
   result.clock = clock_->issue(now());
   result.maintenance = is_in_maintenance();
+  result.version = KOMMANDER_VERSION;
+  result.descriptors = count_open_descriptors();
+  result.descriptors_max = raise_descriptor_limit(0).now;
+  auto certificate = parts_.net->own_certificate();
+  result.certificate_seconds = certificate.end - certificate.begin;
+  result.certificate_seconds_left = certificate.end;
   if (!roster_.version)
     for (const auto& member : parts_.first_members)
       result.members.push_back({without_disk(member.id), member.address, parts_.links->known_name(member.id)});
@@ -167,6 +219,12 @@ node_status node_impl::own_status() {
   auto writing = writing_->taken();
   result.wal_queue_entries = writing.entries;
   result.wal_queue_bytes = writing.bytes;
+  auto disk = parts_.disk->facts();
+  result.disk_bytes = disk.disk_bytes;
+  result.disk_free_bytes = disk.free_bytes;
+  result.disk_full = disk.level == disk_level::full;
+  result.disk_shortage = std::move(disk.shortage);
+  result.log_failure = parts_.disk->log_failure();
   return result;
 }
 
@@ -228,30 +286,30 @@ void node_impl::publish_metrics() {
 
 /// Collects the state of the links, and then that of the partitions that are awake.
 caf::result<node_metrics> node_impl::on_get_metrics() {
+  auto charge = admit_status(0);
+  if (!charge)
+    return error_of(charge.error());
   auto promise = make_response_promise<caf::typed_response_promise<node_metrics>>();
   ask_links([=, this](std::vector<link_status>&& links) {
-    std::set<partition_id> awake; // and those that have stopped
-    for (const auto& [id, partition] : partitions_)
-      if (const auto* known = leadership_.find(id);
-          awake_->is_awake(id) || (known != nullptr && !known->halted.empty()))
-        awake.insert(id);
-    for (const auto& [id, reason] : leadership_.failures())
-      awake.insert(id);
+    std::vector<resting_replica> resting;
+    auto awake = partitions_in({}, true, resting);
     std::vector<std::string> peers;
     for (const auto& link : links)
       peers.push_back(parts_.links->short_name(link.peer));
     collect_status(awake, [=, this](node_status&& status) mutable {
+      status.resting = std::move(resting);
       auto dead = std::ranges::count(liveness_->nodes, liveness::dead, [](const auto& seen) { return seen.state; });
       metric_sources from{*counters_,
                           *writer_counters_,
                           std::move(status),
-                          partitions_.size(),
                           roster_.members.size(),
                           static_cast<std::uint64_t>(dead),
                           links,
                           peers,
                           refused_connections(system()),
                           parts_.log ? parts_.log->sync_time() : duration{}};
+      std::ranges::copy(*findings_, from.findings.begin());
+      (*charge)->close();
       promise.deliver(node_metrics{metrics_text(from)});
     });
   });

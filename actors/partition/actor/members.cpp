@@ -12,6 +12,30 @@ namespace {
 /// Maximum number of entries that the next leader may lack. Callers wait until it has received them.
 constexpr std::uint64_t handover_lag_max = 100;
 
+/// Returns what a learner waits for, as the end of a sentence about it. Empty: only for entries.
+std::string obstacle_of_learner(const peer_status& peer) {
+  auto detail = peer.problem.empty() ? "" : ": " + peer.problem;
+  switch (peer.snapshot) {
+    case snapshot_progress::snapshot_required: return "needs a snapshot, and the leader's state machine exports none";
+    case snapshot_progress::waiting: return "waits for a snapshot" + detail;
+    case snapshot_progress::sending:
+      return "has received " + std::to_string(peer.snapshot_bytes) + " bytes of a snapshot" + detail;
+    default: break;
+  }
+  if (peer.state == catch_up_state::saturated)
+    return "accepts no entries, because its disk is too slow or full" + detail;
+  return peer.problem.empty() ? "" : "receives no entries" + detail;
+}
+
+/// Adds the causes to the learners of a report.
+void describe_learners(group_report& report, const std::vector<peer_status>& peers) {
+  for (std::size_t i = 0; i < report.peers.size(); ++i) // both lists have all peers of the leader, in its order
+    if (auto& peer = report.peers[i]; std::ranges::binary_search(report.learners, peer.node)) {
+      peer.snapshot_bytes = peers.at(i).snapshot_bytes;
+      peer.obstacle = obstacle_of_learner(peers.at(i));
+    }
+}
+
 } // namespace
 
 caf::result<group_report> partition_impl::on_group(const group_request& request) {
@@ -26,6 +50,8 @@ caf::result<group_report> partition_impl::on_group(const group_request& request)
     return group_refusal(status::stale_membership, std::move(old));
   auto current = describe_group(status::success);
   auto reached = current.settled && current.voters == request.voters && current.learners == request.learners;
+  if (reached && !current.learners.empty())
+    describe_learners(current, describe().peers);
   if (!request.has_goal || reached)
     return current;
   auto next = next_members(core_, request);
