@@ -10,6 +10,7 @@
 #include "actors/client/client_sessions.hpp"
 #include "actors/common/times.hpp"
 #include "actors/partition/partition_actor.hpp"
+#include "actors/peers/request_sender.hpp"
 
 namespace kommander {
 
@@ -19,6 +20,9 @@ using std::chrono::milliseconds;
 
 /// Pause between two attempts, and maximum delay of time-outs.
 constexpr milliseconds attempt_pause{20};
+
+/// Rate at which the size of a request adds to the time of an attempt.
+constexpr std::size_t slow_link_bytes_per_second = std::size_t{128} << 10;
 
 using answer_promise =
   std::variant<caf::typed_response_promise<propose_result>, caf::typed_response_promise<propose_batch_result>,
@@ -48,6 +52,7 @@ struct forwarded {
   std::optional<own_number> own_session{}; ///< Unset: the proposal has none, or one of its caller.
   std::optional<time_point> again{};       ///< Time of the next attempt.
   forwarded_reply last{status::node_is_not_leader, {}, "the partition has no known leader", {}};
+  request_sender sender{};
 };
 
 queue_cost cost_of_request(const application_request& what) {
@@ -174,13 +179,17 @@ private:
     auto cost = cost_of_request(what);
     if (open_.size() >= parts_.open_max || !share_->try_take(cost))
       return refusal_of(content, status::proposal_queue_full, {},
-                        "too many forwarded requests are open on this node; repeat the request later");
+                        "too many forwarded requests are open on this node; repeat the request later (at most "
+                          + std::to_string(parts_.open_max)
+                          + ", within node_queue_entries_max and node_queue_bytes_max)");
     auto patience = content.timeout.count() > 0 ? std::min(content.timeout, wait_time_max) : parts_.timeout;
+    request_sender from{current_sender()};
     auto promise = this->template make_response_promise<caf::typed_response_promise<answer>>();
     auto number = ++last_;
     auto key_hash = routing_key(content);
     content.timeout = {}; // or the raft actor would pass each attempt back to this actor
     open_.emplace(number, forwarded{std::move(what), promise, cost, patience, now() + patience, key_hash});
+    open_.at(number).sender = std::move(from);
     wake();
     begin(number);
     return promise;
@@ -266,8 +275,7 @@ private:
             });
   }
 
-  /// Numbers a proposal in one of this node's sessions. The node opens one session at a time. Until its first answer,
-  /// other proposals get no number.
+  /// Numbers a proposal in one of this node's sessions.
   void number_proposal(forwarded& open) {
     auto* proposal = std::get_if<propose>(&open.what);
     if (proposal == nullptr || proposal->client || proposal->sequence != 0)
@@ -275,29 +283,27 @@ private:
     for (std::size_t i = 0; i < sessions_max; ++i) {
       if (i == sessions_.size())
         sessions_.emplace_back(client_sessions_options{.seed = parts_.seed + i});
-      auto is_known = sessions_[i].is_known(proposal->partition);
-      auto has_room = sessions_[i].has_room(proposal->partition);
-      if (is_known && !has_room)
+      if (!sessions_[i].has_room(proposal->partition))
         continue;
-      if (!has_room)
-        return;
-      open.own_session = own_number{i, sessions_[i].assign(proposal->partition, now())};
+      open.own_session = own_number{i, sessions_[i].assign(proposal->partition, log_microseconds())};
       proposal->client = open.own_session->number.client;
       proposal->sequence = open.own_session->number.sequence;
       return;
     }
   }
 
-  void end_number(const forwarded& open, status code) {
+  void end_number(const forwarded& open, status code, std::uint64_t first_sequence = 0) {
     if (!open.own_session)
       return;
     auto& session = sessions_[open.own_session->session];
-    if (code == status::success)
-      session.applied(open.own_session->number, partition_in(open.what), now());
-    else if (code == status::session_expired)
-      session.expired(open.own_session->number);
+    if (code == status::session_expired)
+      session.expired(open.own_session->number, first_sequence, log_microseconds());
     else
-      session.given_up(open.own_session->number);
+      session.ended(open.own_session->number);
+  }
+
+  std::uint64_t log_microseconds() {
+    return parts_.clock->milliseconds(now()) * 1000;
   }
 
   std::uint64_t begin_attempt(forwarded& open) {
@@ -338,8 +344,9 @@ private:
       return;
     auto& open = found->second;
     open.is_sent = false;
-    if (open.own_session && reply.code == status::session_expired && !open.is_unknown)
-      forget_number(open, reply.code); // the partition does not know the session, and has not applied the proposal
+    const auto* proposed = reply.answer ? std::get_if<propose_result>(&*reply.answer) : nullptr;
+    if (open.own_session && proposed != nullptr && reply.code == status::session_expired && !open.is_unknown)
+      forget_number(open, reply.code, proposed->first_sequence); // the only attempt was not applied
     else if (!may_repeat(open, reply) && !(was_here && is_broken_here(open, reply)))
       return finish(number, std::move(reply));
     if (open.own_session && reply.code == status::partition_moved)
@@ -359,8 +366,8 @@ private:
     return reply.code == status::errored && !has_read && question.forward && question.policy != read_policy::local;
   }
 
-  void forget_number(forwarded& open, status code) {
-    end_number(open, code);
+  void forget_number(forwarded& open, status code, std::uint64_t first_sequence = 0) {
+    end_number(open, code, first_sequence);
     open.own_session.reset();
     auto& proposal = std::get<propose>(open.what);
     proposal.client = {};
@@ -422,7 +429,8 @@ private:
 
   /// A refusal says nothing about an earlier attempt without an answer, which may have been applied.
   static void settle(const forwarded& ended, status& code, std::string& reason) {
-    auto is_foreign = ended.own_session && code == status::session_expired; // the caller has no session
+    // A caller that has sent its request once would conclude that it was not applied. Or the caller has no session.
+    auto is_foreign = code == status::session_expired && (ended.own_session || ended.is_unknown);
     auto may_be_applied =
       ended.is_unknown && !std::holds_alternative<query>(ended.what) && outcome(code) == proposal_outcome::not_applied;
     if (!is_foreign && !may_be_applied)
@@ -451,12 +459,18 @@ private:
     std::vector<std::uint64_t> late;
     std::vector<std::uint64_t> due;
     std::vector<std::uint64_t> silent;
+    // A sender may end without waiting for the answer. Its request then keeps only the usual time.
+    for (auto& [number, open] : open_)
+      if (open.patience > parts_.timeout && !open.is_late && open.sender.is_gone()) {
+        open.deadline -= open.patience - parts_.timeout;
+        open.patience = parts_.timeout;
+      }
     for (const auto& [number, open] : open_)
       if (open.deadline <= now())
         late.push_back(number);
       else if (open.again && *open.again <= now())
         due.push_back(number);
-      else if (open.is_sent && is_repeatable(open.what) && now() - open.sent_at >= parts_.attempt_timeout)
+      else if (open.is_sent && is_repeatable(open.what) && now() - open.sent_at >= patience_for(open))
         silent.push_back(number);
     for (auto number : late)
       explain_delay(number);
@@ -466,6 +480,11 @@ private:
       send_again(number);
     if (!open_.empty())
       wake();
+  }
+
+  /// A repetition of a large request would only wait behind it on a slow link.
+  [[nodiscard]] duration patience_for(const forwarded& open) const {
+    return parts_.attempt_timeout + std::chrono::seconds{open.cost.bytes / slow_link_bytes_per_second};
   }
 
   /// Asks the replica on this node for the cause before a request expires, until the next tick at most.

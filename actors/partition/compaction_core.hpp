@@ -1,21 +1,24 @@
 /// Decides when the library's own state is stored beside the log, and which entries may be removed. Pure.
 ///
-/// A restart delivers the entries after the kept state. An entry can therefore go only when three conditions hold:
-///  - the state machine holds it durably. The lower of the durable index that it reports and the checkpoint counts;
+/// A restart delivers the entries after the kept state. An entry can therefore go only when these conditions hold:
+///  - the state machine holds it durably. The durable index that it reports counts, or without one the checkpoint;
 ///  - the kept state covers it, and is already written (`state_snapshot`);
-///  - no actor retains it (`hold`).
-/// The raft core protects the entries of a running transfer. Without a durable index and without a checkpoint, nothing
-/// is removed, unless the log has no entries for the state machine.
+///  - no actor retains it (`hold`), and no follower needs it (log_tail.hpp).
+/// Without a durable index and without a checkpoint, nothing is removed, unless the log has no entries for the state
+/// machine.
 ///
 /// The state is captured at each checkpoint and, if the state machine reports its durable index, periodically. A
 /// capture waits until the state machine holds everything up to its index.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <vector>
 
+#include "actors/partition/log_sizes.hpp"
+#include "actors/partition/stall_timer.hpp"
 #include "actors/raft/lazy_deque.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
@@ -30,6 +33,9 @@ struct compaction_options {
 
 /// Identifies an actor that retains entries.
 using hold_id = std::uint64_t;
+
+/// Reason why a due compaction does not advance.
+enum class compaction_limit : std::uint8_t { none, no_durable_index, machine, hold, tail, failed_write };
 
 class compaction_core {
 public:
@@ -79,6 +85,7 @@ public:
   struct step {
     std::optional<state_snapshot> keep;
     log_index up_to;
+    bool repeats = false; ///< True if the last write has failed. The present boundary must then be written in any case.
   };
 
   /// Returns the next step, which runs until `ended`. Empty while a step runs, or if there is nothing to do.
@@ -86,6 +93,42 @@ public:
 
   /// Ends the step. The log now begins after `boundary`.
   void ended(log_index boundary);
+
+  /// Ends the step after a failed write. `look` allows its repetition after a pause.
+  void failed(time_point now);
+
+  /// Advances the time. Call it with each tick, and before `stalled_for`.
+  void look(time_point now);
+
+  /// While a disk is nearly full, passes begin after few bytes.
+  void hurry(bool is_urgent) noexcept {
+    hurries_ = is_urgent;
+  }
+
+  /// Keeps the entries after `index` for followers. Unset: none.
+  void keep_tail(std::optional<log_index> index) noexcept {
+    tail_ = index;
+  }
+
+  /// True if a pass runs, is due, or has left entries for a hold or a follower.
+  [[nodiscard]] bool is_due() const noexcept {
+    return step_entries_ > 0 || held_back_ || exceeds(entries_, bytes_);
+  }
+
+  [[nodiscard]] compaction_limit limit() const noexcept;
+
+  [[nodiscard]] std::chrono::milliseconds stalled_for(time_point now) const noexcept {
+    return stall_.stalled_for(now);
+  }
+
+  [[nodiscard]] const log_sizes& sizes() const noexcept {
+    return sizes_;
+  }
+
+  /// Returns an estimate of the committed bytes in the log.
+  [[nodiscard]] std::uint64_t log_bytes() const noexcept {
+    return sizes_.after(boundary_);
+  }
 
   /// Retains the entries from `index` on. This replaces the owner's previous hold.
   void hold(hold_id owner, log_index index) {
@@ -115,14 +158,19 @@ public:
 private:
   [[nodiscard]] std::optional<log_index> machine_floor() const noexcept;
   [[nodiscard]] log_index target() const noexcept;
+  [[nodiscard]] bool is_worth_resuming() const noexcept;
   [[nodiscard]] bool exceeds(std::uint64_t entries, std::uint64_t bytes) const noexcept {
-    return options_.every_operations > 0 && (entries >= options_.every_operations || bytes >= options_.every_bytes);
+    auto bytes_max = hurries_ ? std::min(options_.every_bytes, hurried_bytes) : options_.every_bytes;
+    return options_.every_operations > 0 && (entries >= options_.every_operations || bytes >= bytes_max);
   }
 
   void end_pass() noexcept {
     step_entries_ = 0;
     entries_ = bytes_ = 0;
+    held_back_ = target() < kept_;
   }
+
+  static constexpr std::uint64_t hurried_bytes = std::uint64_t{1} << 20;
 
   compaction_options options_;
   log_index boundary_, kept_, checkpoint_, handled_;
@@ -135,6 +183,14 @@ private:
   std::uint64_t capture_entries_ = 0, capture_bytes_ = 0; ///< Since the last capture.
   std::uint64_t step_entries_ = 0;                        ///< Maximum entries per step of this pass; 0: no pass runs.
   bool busy_ = false;
+  bool held_back_ = false; ///< True if the last pass has ended below the kept state.
+  bool hurries_ = false;
+  bool has_failed_ = false;                 ///< True from a failed write until a successful one.
+  std::optional<time_point> repeat_at_;     ///< End of the pause after a failed write.
+  std::optional<state_snapshot> unwritten_; ///< Kept state that may not be on the disk.
+  std::optional<log_index> tail_;
+  log_sizes sizes_;
+  stall_timer stall_;
 };
 
 } // namespace kommander

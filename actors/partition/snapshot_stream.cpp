@@ -97,6 +97,12 @@ std::optional<std::uint64_t> snapshot_export::sent_to(node_id peer) const {
   return found != sessions_.end() && found->first.first == peer ? std::optional{found->second.offset} : std::nullopt;
 }
 
+std::optional<log_index> snapshot_export::index_for(node_id peer) const {
+  auto found = sessions_.lower_bound({peer, 0});
+  auto has_begun = found != sessions_.end() && found->first.first == peer && found->second.begun;
+  return has_begun ? std::optional{found->second.index} : std::nullopt;
+}
+
 std::size_t snapshot_export::buffered() const noexcept {
   std::size_t result = 0;
   for (const auto& [id, own] : sessions_)

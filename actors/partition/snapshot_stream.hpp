@@ -70,6 +70,9 @@ public:
   /// Returns the number of bytes that the core got for `peer`. Empty: no session.
   [[nodiscard]] std::optional<std::uint64_t> sent_to(node_id peer) const;
 
+  /// Returns the last entry in the state for `peer`. Empty: no export has begun.
+  [[nodiscard]] std::optional<log_index> index_for(node_id peer) const;
+
   /// Returns the number of bytes in memory.
   [[nodiscard]] std::size_t buffered() const noexcept;
 

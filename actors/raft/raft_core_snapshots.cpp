@@ -6,8 +6,8 @@
 // configuration and the commit index follows. The leader gets an answer when this write is durable. After a crash in
 // between, the state machine is ahead of its log, which is safe:
 //  - The installed entries are committed, and are not delivered again. Delivery continues after `applied_`.
-//  - The node has acknowledged none of them, so it answers and votes by its log. Entries between the commit index and
-//    `applied_` may still be replaced by those of another leader.
+//  - The node has acknowledged none of them, so it answers by its log; replica_doubts.hpp limits its votes. Entries
+//    between the commit index and `applied_` may still be replaced by those of another leader.
 //  - It leads only with a log that contains all committed entries (Raft paper, section 5.4.1), including `applied_`.
 //  - A further snapshot up to `applied_` is not imported again; only its boundary is installed.
 //
@@ -42,7 +42,8 @@ void raft_core::continue_snapshot_transfer(node_id id, progress& peer) {
     peer.installed(peer.match());
     replicate_pending_ = true;
   } else if (const auto* chunk = sender_.unanswered(id)) {
-    send(id, *chunk); // the part or its answer may be lost
+    if (sender_.repeats(id, peer.round_heard, std::get<leader>(role_).round, now_))
+      send(id, *chunk); // the part or its answer may be lost
   } else if (auto read = sender_.open(id, now_)) {
     out_.snapshot_reads.push_back(*read);
   }
@@ -64,7 +65,7 @@ void raft_core::step(snapshot_chunk_input input) {
     // Term of the last included entry, with which the receiver's log is compared later.
     snapshot_sender::head about{{input.index, *term}, at, at ? encode(configurations_.at(input.index)) : bytes{}};
     auto peer = input.peer;
-    send(peer, sender_.take(std::move(input), about, now_));
+    send(peer, sender_.take(std::move(input), about, now_, self->round));
   }
   note_closed();
 }
@@ -178,8 +179,21 @@ void raft_core::step(const snapshot_imported_input& input) {
 }
 
 void raft_core::step(const machine_holds_input& input) {
-  machine_holds_ = std::max(machine_holds_, input.index);
+  auto has_waited = doubts_.awaits_machine();
+  doubts_.machine_holds(input.index);
   commit_held();
+  if (has_waited && !has_failed() && group().is_only_voter(options_.self) && may_campaign())
+    campaign(); // a single voter has no other reason to wait
+}
+
+void raft_core::step(const jump_input&) {
+  auto last = log_.last_position();
+  if (has_failed() || !expect(group().is_only_voter(options_.self), "the log of one of several voters would jump"))
+    return;
+  advance_commit(last.index);
+  auto at = configurations_.index();
+  if (applied_ == last.index)
+    install({{doubts_.machine_index(), last.term}, false, at, at ? encode(group()) : bytes{}});
 }
 
 /// Only a leader's log is known to contain all committed entries (see the top of this file). The leader may need them
@@ -187,7 +201,7 @@ void raft_core::step(const machine_holds_input& input) {
 /// commit.
 void raft_core::commit_held() {
   if (const auto* self = std::get_if<leader>(&role_))
-    advance_commit(std::min(machine_holds_, self->first_of_term - 1));
+    advance_commit(std::min(doubts_.machine_index(), self->first_of_term - 1));
 }
 
 /// Moves the log to the boundary that the state machine has durably installed.

@@ -29,10 +29,6 @@ snapshot_receiver::decision snapshot_receiver::take(node_id from, const snapshot
     close();
     return wants(0);
   }
-  if (current.received + chunk.data.size() > limits_.bytes_max) {
-    close();
-    return {{}, snapshot_reply{chunk.session, snapshot_answer::refused, 0, {}}};
-  }
   current.digest = digest;
   current.received += chunk.data.size();
   current.complete = chunk.last;

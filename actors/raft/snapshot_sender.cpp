@@ -80,10 +80,12 @@ bool snapshot_sender::fits(const snapshot_chunk_input& part) const {
   return is_same && part.data.size() <= limits_.chunk_bytes && (part.last || !part.data.empty());
 }
 
-const snapshot_chunk& snapshot_sender::take(snapshot_chunk_input part, const head& about, time_point now) {
+const snapshot_chunk& snapshot_sender::take(snapshot_chunk_input part, const head& about, time_point now,
+                                            std::uint64_t round) {
   auto& to = sessions_.at(part.peer);
   to.position = about.position;
-  to.progress = now;
+  to.progress = to.sent = now;
+  to.round = round;
   to.chunk = snapshot_chunk{
     to.number, about.position, about.configuration_index, about.configuration, part.offset, std::move(part.data),
     0,         part.last};
@@ -107,6 +109,7 @@ std::optional<snapshot_read> snapshot_sender::wanted(node_id peer, snapshot_sess
   transfer.digest = transfer.chunk->digest;
   transfer.offset = end;
   transfer.chunk.reset();
+  transfer.pause = 2 * (now - transfer.sent);
   transfer.progress = now;
   return snapshot_read{peer, number, end, limits_.chunk_bytes};
 }
@@ -114,6 +117,18 @@ std::optional<snapshot_read> snapshot_sender::wanted(node_id peer, snapshot_sess
 const snapshot_chunk* snapshot_sender::unanswered(node_id peer) const {
   auto i = sessions_.find(peer);
   return i == sessions_.end() || !i->second.chunk ? nullptr : &*i->second.chunk;
+}
+
+bool snapshot_sender::repeats(node_id peer, std::uint64_t round_heard, std::uint64_t round, time_point now) {
+  constexpr int repetitions_min = 8; // before the session ends
+  auto& transfer = sessions_.at(peer);
+  auto waited = now - transfer.sent;
+  if (round_heard <= transfer.round || waited < std::min(transfer.pause, limits_.step_timeout / repetitions_min))
+    return false;
+  transfer.pause = 2 * waited;
+  transfer.sent = now;
+  transfer.round = round;
+  return true;
 }
 
 snapshot_session snapshot_sender::session_of(node_id peer) const {

@@ -16,8 +16,7 @@ namespace kommander {
 struct snapshot_limits {
   std::size_t sessions_max = 2; ///< Maximum sending sessions at a time. There is at most one receiving session.
   std::size_t chunk_bytes = std::size_t{256} << 10;
-  std::uint64_t bytes_max = std::uint64_t{512} << 20; ///< Maximum size of a received snapshot; larger ones are refused.
-  duration step_timeout = std::chrono::minutes{2};    ///< Time without progress after which a session ends.
+  duration step_timeout = std::chrono::minutes{2}; ///< Time without progress after which a session ends.
 };
 
 class snapshot_sender {
@@ -55,13 +54,18 @@ public:
   [[nodiscard]] bool fits(const snapshot_chunk_input& part) const;
 
   /// Stores the part that was read; `about` is the same for a whole session. Returns the message to send.
-  const snapshot_chunk& take(snapshot_chunk_input part, const head& about, time_point now);
+  /// `round`: the leader's last heartbeat round.
+  const snapshot_chunk& take(snapshot_chunk_input part, const head& about, time_point now, std::uint64_t round = 0);
 
   /// The peer requests the part at `offset`. Returns the next part to read, if any.
   std::optional<snapshot_read> wanted(node_id peer, snapshot_session session, std::uint64_t offset, time_point now);
 
   /// Returns the part without an answer, to send it again, or null.
   [[nodiscard]] const snapshot_chunk* unanswered(node_id peer) const;
+
+  /// True if the unanswered part must be sent again now. On a slow link, a needless repetition delays the answer
+  /// further. So the peer must have answered a later heartbeat (`round_heard`), and the pauses grow.
+  bool repeats(node_id peer, std::uint64_t round_heard, std::uint64_t round, time_point now);
 
   /// Returns the session of `peer`. 0: none.
   [[nodiscard]] snapshot_session session_of(node_id peer) const;
@@ -83,6 +87,9 @@ private:
     std::uint64_t offset = 0; ///< Position of the part.
     std::uint64_t digest = 0; ///< Digest of all earlier parts.
     time_point progress{};
+    time_point sent{};       ///< Time when the part has last left …
+    std::uint64_t round = 0; ///< … and the last heartbeat round before that.
+    duration pause{0};       ///< Minimum time until its repetition.
   };
 
   snapshot_limits limits_;

@@ -24,9 +24,6 @@ namespace {
 /// Attempts of a backup while partitions split or merge.
 constexpr int attempts_max = 3;
 
-/// Time for which a node retains the entries after an exported state, until the backup reads them.
-constexpr const char* hold_milliseconds = "3600000";
-
 std::string time_text(std::uint64_t milliseconds) {
   return fmt::format("{:%Y-%m-%d %H:%M:%S} UTC", fmt::gmtime(static_cast<std::time_t>(milliseconds / 1000)));
 }
@@ -44,6 +41,7 @@ public:
   /// Throws `ending` if a partition cannot be copied.
   result<backup_report> run() {
     copies_.clear();
+    holds_.clear();
     auto map = cluster_.read(get_partition_map{});
     total_ = 1 + static_cast<std::size_t>(std::ranges::count_if(map.partitions, [](const auto& each) {
                return each.state != partition_state::removed;
@@ -55,10 +53,12 @@ public:
     auto time = present_time();
     for (std::size_t copied = 0; const auto& [id, from] : copies_) {
       show("logs", copied++);
-      auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time));
+      auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time)
+                                + "&" + hold(from.node));
       if (auto answer = node(from.node).download(path, log_file_of(line_.folder, id)); !answer.ok())
         refuse(id, cluster_.name_of(from.node) + ": " + answer.reason);
     }
+    holds_.clear();
     progress_.show("check");
     auto report = seal_backup(line_.folder, time);
     progress_.end();
@@ -87,6 +87,19 @@ private:
     return found->second;
   }
 
+  /// Returns the parameter with which a node retains the entries after a state, until the backup reads them or ends.
+  const std::string& hold(node_id id) {
+    if (!holds_.contains(id)) {
+      web_node port{cluster_, line_, *cluster_.members().roster.find(id), line_.timeout};
+      try {
+        holds_.try_emplace(id, std::move(port));
+      } catch (const ending& end) {
+        throw ending{exit_status::refused, cluster_.name_of(id) + ": " + end.message};
+      }
+    }
+    return holds_.at(id).parameter();
+  }
+
   /// Copies the state from the first node that can send it. Entries that no state machine exports stay in the log.
   void copy_state(partition_id id, const partition_info* partition) {
     show("states", copies_.size());
@@ -107,7 +120,7 @@ private:
 
   bool copy_state(partition_id id, node_id from, std::string& reasons) {
     auto file = state_file_of(line_.folder, id);
-    auto answer = node(from).download(path_of(id, "state?hold_ms=") + hold_milliseconds, file);
+    auto answer = node(from).download(path_of(id, "state?" + hold(from)), file);
     if (answer.ok()) {
       copies_[id] = {from, answer.index};
       time_ = std::max(time_, answer.milliseconds);
@@ -139,19 +152,37 @@ private:
   session& cluster_;
   progress progress_;
   std::map<node_id, web_node> nodes_;
+  std::map<node_id, web_hold> holds_;
   std::map<partition_id, partition_source> copies_;
   std::size_t total_ = 1; ///< Number of partitions.
   std::uint64_t time_ = 0;
 };
 
+/// Returns the files of a folder, without those that a fresh volume or a refused start has. A missing folder has none.
+std::vector<fs::path> files_in(const std::string& folder, std::error_code& error) {
+  std::vector<fs::path> found;
+  for (fs::directory_iterator next{folder, error}, end; !error && next != end; next.increment(error))
+    if (auto name = next->path().filename(); name != "lost+found" && name != "LOCK")
+      found.push_back(next->path());
+  if (error == std::errc::no_such_file_or_directory)
+    error.clear();
+  return found;
+}
+
 /// Throws `ending` unless the folder is new or empty.
-void prepare_folder(const std::string& option, const std::string& folder) {
+void require_empty(const std::string& option, const std::string& folder) {
   std::error_code error;
-  if (fs::exists(folder, error) && !fs::is_empty(folder, error))
+  if (!files_in(folder, error).empty())
     throw ending{exit_status::wrong_usage, option + ": " + folder + " is not empty. Name a new folder"};
-  fs::create_directories(folder, error);
   if (error)
     throw ending{exit_status::wrong_usage, option + ": " + folder + ": " + error.message()};
+}
+
+/// Keeps the folder itself, which may be a mount point or a symbolic link.
+void remove_files(const std::string& folder) {
+  std::error_code ignored;
+  for (const auto& file : files_in(folder, ignored))
+    fs::remove(file, ignored);
 }
 
 void print_report(const options& line, const backup_report& report, const std::string& title) {
@@ -179,14 +210,16 @@ void print_report(const options& line, const backup_report& report, const std::s
 
 void back_up(const options& line) {
   ::umask(S_IRWXG | S_IRWXO); // a backup has all payloads
-  prepare_folder("DIR", line.folder);
+  require_empty("DIR", line.folder);
+  std::error_code error;
+  if (fs::create_directories(line.folder, error); error)
+    throw ending{exit_status::wrong_usage, "DIR: " + line.folder + ": " + error.message()};
   session cluster{line.where};
   backup_run run{line, cluster};
   auto report = run.run();
   for (auto attempts = 1; !report && report.error().code == status::errored && attempts < attempts_max; ++attempts) {
     std::cerr << report.error().message << ": trying again" << std::endl;
-    for (const auto& old : fs::directory_iterator{line.folder})
-      fs::remove(old);
+    remove_files(line.folder);
     report = run.run();
   }
   if (!report)
@@ -196,23 +229,23 @@ void back_up(const options& line) {
 
 void restore(const options& line) {
   const auto& path = line.wal_path;
-  auto unfinished = path + ".restoring";
   folder_owner owner{path};
-  auto is_new = !fs::exists(path);
-  prepare_folder("--wal-path", path);
-  prepare_folder("--wal-path", unfinished);
-  auto log = wal_by_name(line.wal_adapter, unfinished);
+  require_empty("--wal-path", path);
+  auto is_own = false; // another process may have begun a log there during the check of the backup
+  auto log = [&] {
+    auto was_empty = !may_hold_log(path);
+    auto opened = wal_by_name(line.wal_adapter, path)();
+    is_own = was_empty && opened.ok();
+    return opened;
+  };
   auto first = line.members.front().node;
   first.name = line.members.front().name;
   auto report = restore_offline(log, {line.folder, first});
   if (!report) {
-    fs::remove_all(unfinished);
-    if (is_new)
-      fs::remove(path);
+    if (is_own)
+      remove_files(path);
     throw ending{exit_status::refused, report.error().message};
   }
-  fs::remove(path);
-  fs::rename(unfinished, path);
   print_report(line, *report,
                "The log in " + path + " begins a new cluster with the backup of " + time_text(report->milliseconds)
                  + ".");

@@ -3,7 +3,9 @@
 #include <httplib.h>
 #include <nlohmann/json.hpp>
 
+#include <cstring>
 #include <fstream>
+#include <future>
 #include <map>
 
 namespace ctl {
@@ -12,7 +14,7 @@ using namespace kommander;
 
 namespace {
 
-/// The node answers a part of a copy within half a minute, or ends the connection.
+/// Usual limit for the silence of a node. It waits half a minute for a wanted entry.
 constexpr std::chrono::seconds answer_time_max{40};
 
 std::string token_in(const std::string& path) {
@@ -67,7 +69,7 @@ web_node::web_node(session& cluster, const options& line, const member_info& nod
                                               security.private_key_file);
   if (!security.authorities_file.empty())
     client_->set_ca_cert_path(security.authorities_file);
-  client_->set_read_timeout(std::min(answer_time_max, silence_max));
+  client_->set_read_timeout(silence_max == std::chrono::seconds::max() ? answer_time_max : silence_max);
   client_->set_keep_alive(true);
 }
 
@@ -83,6 +85,7 @@ web_answer web_node::get(const std::string& path) {
     return {0, "the connection failed: " + to_string(found.error()), {}, 0, 0};
   web_answer answer{
     found->status, {}, found->body, number_of(*found, "Kommander-Index"), number_of(*found, "Kommander-Time")};
+  answer.content.erase(0, answer.content.find_first_not_of('\n')); // signs of life during a long request
   if (!answer.ok())
     answer.reason = reason_in(found->body);
   return answer;
@@ -93,7 +96,7 @@ web_answer web_node::download(const std::string& path, const std::string& file) 
   auto answer = stream(path, [&](std::string_view piece) { return (out << piece).good(); });
   out.close();
   if (!out)
-    throw ending{exit_status::refused, "cannot write " + file};
+    throw ending{exit_status::refused, "cannot write " + file + ": " + std::strerror(errno)};
   return answer;
 }
 
@@ -133,6 +136,38 @@ web_answer web_node::stream(const std::string& path, const std::function<bool(st
   if (!answer.ok())
     answer.reason = reason_in(refusal);
   return answer;
+}
+
+web_hold::web_hold(web_node node) : node_{std::move(node)} {
+  std::promise<web_answer> opened;
+  auto first = opened.get_future();
+  reader_ = std::thread{[this, opened = std::move(opened)]() mutable {
+    std::string text;
+    auto has_number = false;
+    auto end = node_.stream("/v1/hold", [&](std::string_view piece) {
+      if (!has_number) {
+        text += piece;
+        has_number = text.find('\n') != std::string::npos;
+        if (has_number)
+          opened.set_value({200, {}, text.substr(0, text.find('\n')), 0, 0});
+      }
+      return !ends_;
+    });
+    if (!has_number)
+      opened.set_value({0, end.reason, {}, 0, 0});
+  }};
+  auto answer = first.get();
+  if (!answer.ok()) {
+    reader_.join();
+    throw ending{exit_status::refused, answer.reason};
+  }
+  parameter_ = "hold=" + answer.content;
+}
+
+/// The node sends several empty lines a second, and the next one ends the connection.
+web_hold::~web_hold() {
+  ends_ = true;
+  reader_.join();
 }
 
 } // namespace ctl

@@ -3,10 +3,12 @@
 
 #include "options.hpp"
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
 #include <vector>
 
 namespace httplib {
@@ -45,12 +47,31 @@ public:
   /// Calls `each` for all lines that are not empty, until it returns false.
   web_answer read_lines(const std::string& path, const std::function<bool(const std::string&)>& each);
 
-private:
   /// Passes the content of a successful answer to `take`, until this returns false.
   web_answer stream(const std::string& path, const std::function<bool(std::string_view)>& take);
 
+private:
   std::unique_ptr<httplib::Client> client_;
   std::string token_;
+};
+
+/// A connection for which a node retains the entries after the states that are copied with its number.
+class web_hold {
+public:
+  /// Throws `ending` if the node refuses the hold.
+  explicit web_hold(web_node node);
+  ~web_hold();
+
+  /// Returns the parameter for the requests of the copies.
+  [[nodiscard]] const std::string& parameter() const noexcept {
+    return parameter_;
+  }
+
+private:
+  web_node node_;
+  std::string parameter_;
+  std::atomic<bool> ends_{false};
+  std::thread reader_;
 };
 
 } // namespace ctl

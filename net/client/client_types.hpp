@@ -19,15 +19,15 @@ inline std::set<std::string, std::less<>> client_request_types(client_rights rig
                                          "kommander::propose_batch",
                                          "kommander::commit_proposal",
                                          "kommander::rollback_proposal",
-                                         "kommander::checkpoint",
                                          "kommander::get_pending_tickets",
                                          "kommander::get_partition_map",
                                          "kommander::get_membership",
                                          "kommander::query",
                                          "kommander::get_partition_status",
+                                         "kommander::get_diagnosis",
                                          "kommander::get_metrics"};
   if (rights == client_rights::administration)
-    all.insert({"kommander::get_settings", "kommander::transfer_leadership", "kommander::step_down",
+    all.insert({"kommander::checkpoint", "kommander::get_settings", "kommander::transfer_leadership", "kommander::step_down",
                 "kommander::change_partitions", "kommander::create_partition", "kommander::remove_partition",
                 "kommander::split_partition", "kommander::merge_partitions", "kommander::change_membership"});
   return all;
@@ -40,7 +40,8 @@ inline std::set<std::string, std::less<>> client_answer_types() {
           "kommander::node_status",      "kommander::read_result",       "kommander::propose_batch_result",
           "kommander::pending_tickets",  "kommander::partition_map",     "kommander::change_result",
           "kommander::membership",       "kommander::membership_result", "kommander::query_result",
-          "kommander::partition_status", "kommander::node_settings",     "kommander::node_metrics"};
+          "kommander::partition_status", "kommander::node_settings",     "kommander::node_metrics",
+          "kommander::diagnosis"};
 }
 
 /// Maximum size of an answer. A larger one closes the connection. The largest is the `node_status` of a node with many

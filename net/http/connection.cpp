@@ -16,10 +16,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto head_time_max = 5s;
-constexpr auto body_time_max = 30s;
-constexpr auto answer_time_max = 30s;
-
 /// Time and bytes for which `end` reads what a refused client still sends. Without it, the kernel would drop the answer.
 constexpr auto farewell_time_max = 500ms;
 constexpr std::size_t farewell_bytes_max = std::size_t{16} << 20;
@@ -28,9 +24,10 @@ constexpr std::string_view end_of_head = "\r\n\r\n";
 
 } // namespace
 
-http_connection::http_connection(int socket, channel_ptr protection)
+http_connection::http_connection(int socket, channel_ptr protection, http_times times)
   : socket_{socket},
-    channel_{std::move(protection)} {
+    channel_{std::move(protection)},
+    times_{times} {
   // nop
 }
 
@@ -47,7 +44,7 @@ std::optional<std::string> http_connection::read_head(std::chrono::milliseconds 
     std::string_view known{in_.data() + used_, in_.size() - used_};
     if (!known.empty() && !has_begun) {
       has_begun = true;
-      end = clock::now() + head_time_max;
+      end = clock::now() + times_.head;
     }
     auto found = known.find(end_of_head, searched);
     auto is_complete = found != std::string_view::npos;
@@ -72,7 +69,7 @@ void http_connection::begin(std::string head, std::size_t body_bytes) {
   head_ = std::move(head);
   head_used_ = 0;
   body_left_ = body_bytes;
-  body_end_ = clock::now() + body_time_max;
+  body_end_ = clock::now() + times_.body;
 }
 
 void http_connection::cut() noexcept {
@@ -192,8 +189,10 @@ ssize_t http_connection::read(char* to, std::size_t size) {
 }
 
 ssize_t http_connection::write(const char* from, std::size_t size) {
-  if (!drops_answers_ && (!add({from, size}) || !flush(clock::now() + answer_time_max)))
-    return -1;
+  constexpr std::size_t slice_bytes = std::size_t{64} << 10; // each has its own time, so only a lack of progress fails
+  for (std::size_t sent = 0; !drops_answers_ && sent < size; sent += slice_bytes)
+    if (!add({from + sent, std::min(slice_bytes, size - sent)}) || !flush(clock::now() + times_.answer))
+      return -1;
   return static_cast<ssize_t>(size);
 }
 

@@ -3,9 +3,11 @@
 #include <charconv>
 #include <limits>
 #include <memory>
+#include <thread>
 
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/common/times.hpp"
 #include "net/http/routes.hpp"
 
 namespace kommander::net {
@@ -16,7 +18,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t piece_bytes = std::size_t{256} << 10;
 
-/// Time for a part of an export, and until a partition has reached a wanted entry.
+/// Time for a part of the log, and until a partition has reached a wanted entry.
 constexpr auto part_time_max = 30s;
 
 /// Duration after which a stream without an end of its own ends. The visitor continues after its last entry. Other streams
@@ -29,19 +31,22 @@ constexpr auto silence_time_max = 10s;
 /// Pause between two questions whether the leader's clock has passed a time.
 constexpr auto clock_pause = 100ms;
 
-constexpr std::uint64_t linger_milliseconds_max = 3'600'000;
+/// Interval of the empty lines of a hold and of a digest. A failed write shows that the visitor has left.
+constexpr auto sign_of_life_interval = 250ms;
 
-/// Ends with the node, or a time after the copy.
+/// Maximum number of holds at a port.
+constexpr std::size_t holds_max = 16;
+
+/// Owner of retained entries. Ends with the node, or with `end_copy`.
 caf::behavior hold_entries(caf::event_based_actor* self, const raft_actor& node) {
   cafx::use_library_handlers(self);
   self->monitor(node);
   self->set_down_handler([self](const caf::down_msg&) { self->quit(); });
-  return {
-    [self](std::uint64_t milliseconds) {
-      self->delayed_send(self, std::chrono::milliseconds{milliseconds}, std::string{"end"});
-    },
-    [self](const std::string&) { self->quit(); },
-  };
+  return {[self](const end_copy&) { self->quit(); }};
+}
+
+caf::actor spawn_holder(const raft_actor& node) {
+  return caf::actor_cast<caf::strong_actor_ptr>(node)->home_system->spawn(hold_entries, node);
 }
 
 copy_number next_copy() {
@@ -66,23 +71,23 @@ constexpr auto number_max = std::numeric_limits<std::uint64_t>::max();
 
 // -- one copy ---------------------------------------------------------------------------------------------------------
 
-partition_copy::partition_copy(const node_access& node, copy_count& count, partition_id partition)
+partition_copy::partition_copy(const node_access& node, port_copies& all, partition_id partition)
   : node_{node},
-    count_{count},
+    all_{all},
     partition_{partition},
     number_{next_copy()} {
   auto handle = node_.handle();
-  if (++count_ > copies_max) {
-    --count_;
+  if (++all_.count > copies_max) {
+    --all_.count;
     throw problem{503, status::proposal_queue_full,
                   "this node sends " + std::to_string(copies_max) + " copies already: repeat the request later"};
   }
-  holder_ = caf::actor_cast<caf::strong_actor_ptr>(handle)->home_system->spawn(hold_entries, handle);
+  holder_ = spawn_holder(handle);
 }
 
 partition_copy::~partition_copy() {
-  --count_;
-  caf::anon_send(holder_, static_cast<std::uint64_t>(linger_.count()));
+  --all_.count;
+  caf::anon_send(holder_, end_copy{});
   try {
     caf::anon_send(caf::actor_cast<copy_source>(node_.handle()), end_copy{partition_, number_});
   } catch (const problem&) { // the node has ended, and the copy with it
@@ -101,8 +106,8 @@ void partition_copy::hold(log_index index) {
   throw problem{std::move(why)};
 }
 
-state_part partition_copy::read_state(std::uint64_t offset, log_index at) {
-  return node_.copy(copy_state{partition_, number_, offset, piece_bytes, at}, part_time_max);
+state_part partition_copy::read_state(std::uint64_t offset, std::chrono::milliseconds patience, log_index at) {
+  return node_.copy(copy_state{partition_, number_, offset, piece_bytes, at}, patience);
 }
 
 std::vector<entry> partition_copy::read_log(log_index first, std::chrono::milliseconds patience) {
@@ -130,45 +135,131 @@ std::optional<log_index> partition_copy::last_until(std::uint64_t milliseconds) 
 
 namespace {
 
+// -- holds ------------------------------------------------------------------------------------------------------------
+
+/// Retains entries of any partitions between the copies of one visitor, as long as the visitor stays connected.
+class visitor_hold {
+public:
+  visitor_hold(const node_access& node, port_copies& all) : all_{all} {
+    auto handle = node.handle();
+    std::lock_guard guard{all_.mutex};
+    if (all_.holds.size() >= holds_max)
+      throw problem{503, status::proposal_queue_full,
+                    "this node has " + std::to_string(holds_max)
+                      + " holds already: end one, or repeat the request later"};
+    while (all_.holds.contains(number_))
+      ++number_;
+    all_.holds.emplace(number_, spawn_holder(handle));
+  }
+
+  ~visitor_hold() {
+    std::lock_guard guard{all_.mutex};
+    caf::anon_send(all_.holds.extract(number_).mapped(), end_copy{});
+  }
+
+  visitor_hold(const visitor_hold&) = delete;
+  visitor_hold& operator=(const visitor_hold&) = delete;
+
+  [[nodiscard]] std::uint64_t number() const noexcept {
+    return number_;
+  }
+
+private:
+  port_copies& all_;
+  std::uint64_t number_ = wall_microseconds(); ///< Differs from those before a restart.
+};
+
+http_answer open_hold(const http_services& services, const http_question&) {
+  auto hold = std::make_shared<visitor_hold>(services.node, services.copies);
+  http_answer answer{200, {}, "text/plain"};
+  answer.next = [hold, is_first = true]() mutable -> std::optional<std::string> {
+    if (std::exchange(is_first, false))
+      return std::to_string(hold->number()) + "\n";
+    std::this_thread::sleep_for(sign_of_life_interval);
+    return "\n";
+  };
+  return answer;
+}
+
+/// Returns the owner of the hold that the request names; null if it names none. Throws `problem` if the hold has ended.
+caf::actor holder_in(const http_services& services, const http_question& question) {
+  if (!question.request.has_param("hold"))
+    return {};
+  auto number = number_in(question, "hold", 0, number_max);
+  std::lock_guard guard{services.copies.mutex};
+  auto found = services.copies.holds.find(number);
+  if (found == services.copies.holds.end())
+    throw bad_input("there is no hold " + std::to_string(number)
+                      + " on this node: a hold ends with the connection of its request to /v1/hold",
+                    404);
+  return found->second;
+}
+
 // -- the state --------------------------------------------------------------------------------------------------------
 
 http_answer send_state(const http_services& services, const http_question& question) {
   auto partition = question.partition();
-  auto linger = number_in(question, "hold_ms", 0, linger_milliseconds_max);
+  auto holder = holder_in(services, question);
+  auto patience = services.config.snapshot_step_timeout;
   auto copy = std::make_shared<partition_copy>(services.node, services.copies, partition);
   copy->hold({});
   services.node.ask(read_barrier{partition, read_policy::follower}); // the copy has all acknowledged entries
-  auto first = copy->read_state(0);
+  auto first = copy->read_state(0, patience);
   copy->hold(first.index + 1);
-  copy->set_linger(std::chrono::milliseconds{linger});
+  if (holder)
+    services.node.ask(retain{partition, first.index + 1, holder});
   http_answer answer{200, {}, "application/octet-stream"};
   answer.headers = {{"Kommander-Index", to_string(first.index)},
                     {"Kommander-Time", std::to_string(first.milliseconds)}};
   std::uint64_t offset = 0;
-  answer.next = [copy, offset, part = std::optional{std::move(first)}]() mutable -> std::optional<std::string> {
+  answer.next = [copy, offset, patience,
+                 part = std::optional{std::move(first)}]() mutable -> std::optional<std::string> {
     if (!part)
       return std::nullopt;
     auto data = std::string{part->data.view()};
     offset += data.size();
-    part = part->last ? std::nullopt : std::optional{copy->read_state(offset)};
+    part = part->last ? std::nullopt : std::optional{copy->read_state(offset, patience)};
     return data;
   };
   return answer;
 }
 
-/// Returns the digest of the state after a given entry, to compare replicas.
-http_answer show_digest(const http_services& services, const http_question& question) {
-  partition_copy copy{services.node, services.copies, question.partition()};
-  auto part = copy.read_state(0, log_index{number_in(question, "at", 0, number_max)});
-  auto index = part.index;
-  running_digest digest;
-  for (std::uint64_t offset = 0;; part = copy.read_state(offset)) {
-    digest.add(part.data.view());
-    offset += part.data.size();
-    if (part.last)
-      break;
+/// Digest of the state after a given entry, to compare replicas. Empty lines precede it while a large state is read.
+class digest_stream {
+public:
+  digest_stream(const http_services& services, const http_question& question)
+    : copy_{services.node, services.copies, question.partition()},
+      patience_{services.config.snapshot_step_timeout},
+      part_{copy_.read_state(0, part_time_max, log_index{number_in(question, "at", 0, number_max)})} {}
+
+  std::optional<std::string> read() {
+    if (ended_)
+      return std::nullopt;
+    for (auto end = std::chrono::steady_clock::now() + sign_of_life_interval; !part_.last;) {
+      if (std::chrono::steady_clock::now() >= end)
+        return "\n";
+      digest_.add(part_.data.view());
+      offset_ += part_.data.size();
+      part_ = copy_.read_state(offset_, patience_);
+    }
+    digest_.add(part_.data.view());
+    ended_ = true;
+    return text_of({{"index", part_.index.value()}, {"digest", digest_.text()}});
   }
-  return {200, text_of({{"index", index.value()}, {"digest", digest.text()}})};
+
+private:
+  partition_copy copy_;
+  const std::chrono::milliseconds patience_;
+  state_part part_; ///< Next part for the digest.
+  running_digest digest_;
+  std::uint64_t offset_ = 0;
+  bool ended_ = false;
+};
+
+http_answer show_digest(const http_services& services, const http_question& question) {
+  http_answer answer{200, {}};
+  answer.next = [stream = std::make_shared<digest_stream>(services, question)] { return stream->read(); };
+  return answer;
 }
 
 // -- the log ----------------------------------------------------------------------------------------------------------
@@ -233,14 +324,18 @@ http_answer send_log(const http_services& services, const http_question& questio
   if (question.request.has_param("until"))
     until = number_in(question, "until", 0, hlc_timestamp::milliseconds_max);
   auto follows = number_in(question, "follow", 1, 1) == 1;
+  auto holder = holder_in(services, question);
   auto copy = std::make_shared<partition_copy>(services.node, services.copies, question.partition());
   auto stream = std::make_shared<log_stream>(std::move(copy), std::max(from, log_index{1}), until, follows);
+  if (holder)
+    services.node.ask(release{question.partition(), holder}); // the stream now retains what it still needs
   http_answer answer{200, {}, "application/x-ndjson"};
   answer.next = [stream] { return stream->read(); };
   return answer;
 }
 
 constexpr http_route copy_table[] = {
+  {"GET", "/v1/hold", http_right::administration, "", open_hold},
   {"GET", "/v1/partitions/{}/log", http_right::administration, "", send_log},
   {"GET", "/v1/partitions/{}/state", http_right::administration, "", send_state},
   {"GET", "/v1/partitions/{}/digest", http_right::administration, "", show_digest},

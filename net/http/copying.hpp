@@ -4,6 +4,8 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <map>
+#include <mutex>
 #include <optional>
 
 #include "kommander/detail/copies.hpp"
@@ -11,8 +13,13 @@
 
 namespace kommander::net {
 
-/// Number of copies in progress at a port.
-using copy_count = std::atomic<std::size_t>;
+/// Copies and holds in progress at a port. Thread-safe.
+struct port_copies {
+  std::atomic<std::size_t> count{0}; ///< Number of copies.
+  std::mutex mutex;                  ///< Guards `holds`.
+  /// Owners of the entries that visitors retain between their copies, by the numbers of their holds.
+  std::map<std::uint64_t, caf::actor> holds;
+};
 
 /// One copy. Its end releases the entries, and the export in the state machine.
 class partition_copy {
@@ -20,7 +27,7 @@ public:
   static constexpr std::size_t copies_max = 16;
 
   /// Throws `problem` if there are too many copies.
-  partition_copy(const node_access& node, copy_count& count, partition_id partition);
+  partition_copy(const node_access& node, port_copies& all, partition_id partition);
   ~partition_copy();
   partition_copy(const partition_copy&) = delete;
   partition_copy& operator=(const partition_copy&) = delete;
@@ -28,13 +35,8 @@ public:
   /// Retains the entries from `index` on. 0: all. Throws `problem` if some of them are compacted away.
   void hold(log_index index);
 
-  /// Retains the entries for this time after the end of the copy.
-  void set_linger(std::chrono::milliseconds time) noexcept {
-    linger_ = time;
-  }
-
-  /// Returns the next part of the state after `offset` bytes. Throws `problem`.
-  state_part read_state(std::uint64_t offset, log_index at = {});
+  /// Returns the next part of the state after `offset` bytes. Throws `problem`, also if it takes longer than `patience`.
+  state_part read_state(std::uint64_t offset, std::chrono::milliseconds patience, log_index at = {});
 
   /// Returns the entries from `first` on. Empty if there is none within `patience`. Throws `problem`.
   std::vector<entry> read_log(log_index first, std::chrono::milliseconds patience);
@@ -45,11 +47,10 @@ public:
 
 private:
   const node_access& node_;
-  copy_count& count_;
+  port_copies& all_;
   const partition_id partition_;
   const copy_number number_;
   caf::actor holder_; ///< Owner of the retained entries.
-  std::chrono::milliseconds linger_{0};
 };
 
 } // namespace kommander::net

@@ -9,7 +9,16 @@
 
 #include <atomic>
 #include <fstream>
+#include <future>
+#include <random>
 #include <thread>
+
+#include <nlohmann/json.hpp>
+#include <sys/stat.h>
+
+#include "actors/common/entry_line.hpp"
+#include "actors/common/running_digest.hpp"
+#include "kommander/testing/memory_wal_faults.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -144,6 +153,37 @@ std::string load(const std::string& path) {
   return {std::istreambuf_iterator<char>{file}, {}};
 }
 
+/// A connection to /v1/hold.
+class open_hold {
+public:
+  explicit open_hold(const stored_node& node) : thread_{[this, &node] { read(node.port); }} {
+    parameter = "hold=" + number_.get_future().get();
+  }
+
+  ~open_hold() {
+    ends_ = true;
+    thread_.join();
+  }
+
+  std::string parameter;
+
+private:
+  void read(std::uint16_t port) {
+    auto is_first = true;
+    httplib::Client{"127.0.0.1", port}.Get("/v1/hold", [&](const char* data, std::size_t size) {
+      if (std::exchange(is_first, false))
+        number_.set_value({data, size - 1});
+      return !ends_;
+    });
+    if (is_first)
+      number_.set_value("refused");
+  }
+
+  std::promise<std::string> number_;
+  std::atomic<bool> ends_{false};
+  std::thread thread_;
+};
+
 /// Copies all partitions as an operator would with curl. Returns the time of the backup.
 std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
   std::filesystem::create_directories(folder);
@@ -151,8 +191,9 @@ std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
   client.set_read_timeout(40s);
   std::uint64_t time = 0;
   std::map<partition_id, std::string> next;
+  open_hold hold{from};
   for (auto id : {partition_id{}, first, second}) {
-    auto state = client.Get("/v1/partitions/" + to_string(id) + "/state?hold_ms=60000");
+    auto state = client.Get("/v1/partitions/" + to_string(id) + "/state?" + hold.parameter);
     CAF_REQUIRE(state);
     next[id] = "1";
     if (state->status == 409)
@@ -198,7 +239,96 @@ std::uint64_t restore(const std::string& backup, const std::string& folder, cons
   return report->map.roster.members.size();
 }
 
+/// A small, sealed backup that a test changes.
+struct crafted_backup {
+  explicit crafted_backup(bool has_states) {
+    stored_node old{"n1", files / "old", {}, has_states};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    for (std::uint64_t i = 1; i <= 5; ++i)
+      CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+    propose manual{first, "text", "undecided"};
+    manual.auto_commit = false;
+    CAF_REQUIRE(call(old.node, manual).ok());
+    time = copy_all(old, folder);
+    CAF_REQUIRE(seal_backup(folder, time).ok());
+  }
+
+  result<backup_report> restore(const wal_factory& log = memory_wal()) const {
+    return restore_offline(log, {folder, {node_id{1}, {"127.0.0.1", 1}, "n1"}});
+  }
+
+  /// Writes a manifest with the right digest.
+  void store_manifest(const nlohmann::ordered_json& content) const {
+    running_digest digest;
+    digest.add(content.dump());
+    store(manifest, nlohmann::ordered_json{{"digest", digest.text()}, {"backup", content}}.dump());
+  }
+
+  test::temporary_directory files{true};
+  std::string folder = files / "backup";
+  std::string manifest = folder + "/manifest.json";
+  std::uint64_t time = 0;
+};
+
+std::string mutated(std::string content, std::mt19937_64& random) {
+  auto at = random() % (content.size() + 1);
+  switch (random() % 4) {
+    case 0: return content.erase(at, random() % 8 + 1);
+    case 1: return content.insert(at, std::string(random() % 9 + 1, '\xff') + '\x01'); // a huge number
+    case 2: return content.replace(at, 1, 1, static_cast<char>(random() % 4));
+    default: return content.replace(at, 1, 1, static_cast<char>(random()));
+  }
+}
+
+/// Changes the kind, the time or the payload of one entry, so that its line stays valid.
+std::string with_other_entry(const std::string& lines, std::mt19937_64& random) {
+  auto begin = lines.rfind('\n', random() % lines.size()) + 1;
+  auto size = lines.find('\n', begin) - begin;
+  auto found = parse_entry_line(std::string_view{lines}.substr(begin, size));
+  if (!found)
+    return lines;
+  if (auto what = random() % 8; what == 0)
+    found->kind = static_cast<entry_kind>(random() % 7);
+  else if (what == 1)
+    found->time.time = random() % 2;
+  else
+    found->payload = bytes{mutated(std::string{found->payload.view()}, random)};
+  return std::string{lines}.replace(begin, size + 1, to_line(*found));
+}
+
 } // namespace
+
+CAF_TEST(a hold retains the entries after a state until its log is read or its visitor leaves) {
+  test::temporary_directory files{true};
+  stored_node one{"n1", files / "n1"};
+  CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
+  auto replica = [&](partition_id id) { return *call(one.node, get_partition_status{id}); };
+  httplib::Client client{"127.0.0.1", one.port};
+  client.set_read_timeout(40s);
+  auto get = [&](partition_id id, const std::string& what) {
+    auto answer = client.Get("/v1/partitions/" + to_string(id) + "/" + what);
+    CAF_REQUIRE(answer);
+    return *answer;
+  };
+  writer load{one.node};
+  load.await(30);
+  std::optional<open_hold> hold{one};
+  auto parameter = hold->parameter;
+  std::map<partition_id, log_index> copied;
+  for (auto id : {first, second})
+    copied[id] = log_index{std::stoull(get(id, "state?" + parameter).get_header_value("Kommander-Index"))};
+  CAF_CHECK(test::eventually([&] { return replica(second).compaction == compaction_obstacle::hold; }));
+  CAF_CHECK(replica(second).first <= copied[second] + 1);
+
+  auto until = "&until=" + std::to_string(call(one.node, get_status{})->clock.milliseconds()) + "&";
+  CAF_CHECK_EQUAL(get(first, "log?from=" + to_string(copied[first] + 1) + until + parameter).status, 200);
+  CAF_CHECK(test::eventually([&] { return replica(first).holds == 0 && replica(first).first > copied[first] + 1; }));
+  CAF_CHECK_EQUAL(replica(second).holds, 1u);
+
+  hold.reset();
+  CAF_CHECK(test::eventually([&] { return replica(second).holds == 0 && replica(second).first > copied[second] + 1; }));
+  CAF_CHECK_EQUAL(get(second, "state?" + parameter).status, 404);
+}
 
 CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   test::temporary_directory files{true};
@@ -340,6 +470,84 @@ CAF_TEST(each damaged or missing file is found) {
   }
   CAF_CHECK(seen >= 4u); // three exported states and the manifest
   CAF_CHECK(check_backup(backup).ok());
+}
+
+CAF_TEST(a manifest with a right digest and wrong content is refused) {
+  using json = nlohmann::ordered_json;
+  crafted_backup backup{true};
+  const auto good = json::parse(load(backup.manifest))["backup"];
+  const json wrong_values[] = {nullptr, true, -1, 1.5, UINT64_MAX, "x", "../backup/partition-0.log", "/dev/zero",
+                               json::array(), json::array({1}), json::object()};
+  for (const auto* field : {"", "/format", "/time_ms", "/files", "/files/0", "/files/0/file", "/files/0/bytes",
+                            "/files/0/xxh3"})
+    for (const auto& value : wrong_values) {
+      auto changed = good;
+      changed[json::json_pointer{field}] = value;
+      backup.store_manifest(changed);
+      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
+    }
+  std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
+  store(backup.manifest, R"({"digest":"","backup":)" + deep + "}");
+  CAF_CHECK(!check_backup(backup.folder));
+  backup.store_manifest(good);
+  CAF_REQUIRE(check_backup(backup.folder).ok());
+  for (const auto& path : {backup.manifest, state_file_of(backup.folder, first), log_file_of(backup.folder, first)}) {
+    auto content = load(path);
+    auto expect_refusal = [&] {
+      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
+      CAF_CHECK(path == backup.manifest || !seal_backup(backup.folder, backup.time));
+      std::filesystem::remove(path);
+    };
+    store(path, deep);
+    expect_refusal();
+    store(path, {});
+    std::filesystem::resize_file(path, std::uint64_t{1} << 40); // a hole
+    expect_refusal();
+    CAF_REQUIRE_EQUAL(::mkfifo(path.c_str(), 0600), 0);
+    expect_refusal();
+    std::filesystem::create_symlink("/dev/zero", path);
+    expect_refusal();
+    std::filesystem::create_directory(path);
+    expect_refusal();
+    store(path, content);
+  }
+  CAF_CHECK(backup.restore().ok());
+}
+
+CAF_TEST(mutated files with a new seal are restored or refused) {
+  std::mt19937_64 random{1};
+  for (auto has_states : {true, false}) {
+    crafted_backup backup{has_states};
+    std::size_t refused = 0, restored = 0;
+    for (auto round = 0; round < 600; ++round) {
+      partition_id id{random() % 2};
+      auto is_state = has_states && random() % 4 != 0;
+      auto path = is_state ? state_file_of(backup.folder, id) : log_file_of(backup.folder, id);
+      auto content = load(path);
+      if (content.empty())
+        continue;
+      store(path, is_state || random() % 4 == 0 ? mutated(content, random) : with_other_entry(content, random));
+      ++(seal_backup(backup.folder, backup.time) && backup.restore() ? restored : refused);
+      store(path, content);
+    }
+    CAF_CHECK(refused > 20 && restored > 20);
+  }
+}
+
+CAF_TEST(no node starts with the log of an interrupted restore) {
+  crafted_backup backup{true};
+  auto disk = make_memory_wal_store();
+  fail_writes(*disk, 1, "the machine has failed");
+  CAF_REQUIRE(!backup.restore(memory_wal(disk)));
+  heal(*disk);
+  app_config config;
+  caf::actor_system system{config};
+  raft_parts parts;
+  parts.wal = memory_wal(disk);
+  parts.transport = middleman_transport();
+  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), machine_handle{});
+  CAF_REQUIRE(!started);
+  CAF_CHECK(started.error().message.find("incomplete copy or restore") != std::string::npos);
 }
 
 CAF_TEST(the log over HTTP follows until an entry is compacted away) {

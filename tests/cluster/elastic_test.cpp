@@ -42,6 +42,7 @@ public:
       x_{{.seed = seed, .partitions = 2, .adjust = [](raft_config& config) {
             config.proposal_timeout = 1s;
             config.compact_every_operations = 40;
+            config.log_tail_bytes_max = 0;
             config.max_entries_per_compaction = 15;
             config.snapshot_chunk_bytes = 200;
             config.snapshot_step_timeout = 2s;

@@ -224,21 +224,18 @@ CAF_TEST(an operation is cancelled before the point of no return and leaves noth
   x.check();
 }
 
-CAF_TEST(a copy may take as long as the setting allows) {
-  for (auto limit : {2s, 600s}) {
-    auto adjust = [limit](raft_config& config) {
-      small_parts(config);
-      config.operation_timeout = limit;
-    };
-    keyed_cluster x{{.seed = 19, .partitions = 1, .adjust = adjust}};
-    put_many(x, 400);
-    x.nodes->network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
-    auto ended = x.change_and_await(split_partition(p1));
-    CAF_MESSAGE(ended.reason);
-    CAF_CHECK_EQUAL(ended.code, limit == 2s ? status::errored : status::success);
-    CAF_CHECK_EQUAL(ended.reason.ends_with("If it needs more time, raise operation_timeout"), limit == 2s);
-    x.check();
-  }
+CAF_TEST(a copy may take longer than its timeout while it advances) {
+  auto adjust = [](raft_config& config) {
+    small_parts(config);
+    config.operation_timeout = 2s;
+  };
+  keyed_cluster x{{.seed = 19, .partitions = 1, .adjust = adjust}};
+  put_many(x, 400);
+  x.nodes->network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
+  auto begun = x.nodes->now();
+  CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
+  CAF_CHECK(x.nodes->now() - begun > 2s); // virtual time
+  x.check();
 }
 
 CAF_TEST(undecided proposals that exceed a part end the split until they are decided) {
@@ -261,9 +258,10 @@ CAF_TEST(undecided proposals that exceed a part end the split until they are dec
 }
 
 CAF_TEST(parts fit into a small proposal queue and a larger record is refused with the remedy) {
-  auto small_queue = [](raft_config& config) {
+  std::size_t queue_bytes = 2000;
+  auto small_queue = [&](raft_config& config) {
     config.payload_bytes_max = 2000;
-    config.proposal_queue_bytes_max = 2000;
+    config.proposal_queue_bytes_max = queue_bytes;
   };
   keyed_cluster x{{.seed = 17, .partitions = 1, .adjust = small_queue}};
   for (std::size_t i = 0; i < 200; ++i)
@@ -274,6 +272,11 @@ CAF_TEST(parts fit into a small proposal queue and a larger record is refused wi
     x.nodes->propose_surely(owner, "put", key_of(0) + "=" + std::string(1000, 'w'));
   auto ended = x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner));
   CAF_CHECK(ended.reason.ends_with("export smaller parts, or raise proposal_queue_bytes_max"));
+  queue_bytes = 20'000;
+  for (auto number : x.nodes->up())
+    x.nodes->stop(number);
+  x.nodes->start_all();
+  CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner)).code, status::success);
 }
 
 CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged) {
@@ -380,6 +383,7 @@ CAF_TEST(a node that was down during splits and merges reaches the same state) {
 CAF_TEST(the log of partition 0 is compacted and a node that needs more of it gets the map) {
   auto often = [](raft_config& config) {
     config.compact_every_operations = 10;
+    config.log_tail_bytes_max = 0;
     config.max_entries_per_compaction = 5;
   };
   keyed_cluster x{{.seed = 40, .partitions = 1, .adjust = often}};
@@ -411,9 +415,11 @@ CAF_TEST(a pending change of partition 0 is answered when its node stops) {
   auto leader = x.nodes->leader_of(partition_id{0});
   auto other = leader % 3 + 1;
   x.nodes->network->cut(node_id{other}, node_id{leader}); // it still receives messages of the leader
+  x.nodes->network->cut(node_id{other}, node_id{other % 3 + 1});
   auto answer = x.nodes->ask<change_result>(x.nodes->node(other), create_partition());
   x.nodes->scheduler.run_for(50ms);
   CAF_CHECK(!answer->done());
   CAF_CHECK(x.nodes->stop(other).code == status::success);
+  CAF_MESSAGE(x.nodes->await(answer).reason);
   CAF_CHECK_EQUAL(x.nodes->await(answer).code, status::replication_failed);
 }

@@ -222,7 +222,7 @@ CAF_TEST(without an export a follower that needs compacted entries reports this 
     });
   };
   testing::cluster_options options;
-  options.adjust = [](raft_config& x) { x.compact_every_operations = 20; };
+  options.adjust = [](raft_config& x) { x.compact_every_operations = 20, x.log_tail_bytes_max = 0; };
   testing::cluster nodes{make, options};
   nodes.start_all();
   auto leader = nodes.leader_of(p);

@@ -51,6 +51,7 @@ testing::cluster_options often_compacted() {
   testing::cluster_options options;
   options.adjust = [](raft_config& x) {
     x.compact_every_operations = 20;
+    x.log_tail_bytes_max = 0;
     x.snapshot_chunk_bytes = 200;
     x.snapshot_step_timeout = 2s;
   };

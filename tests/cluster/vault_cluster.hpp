@@ -24,6 +24,7 @@ struct vault_cluster {
     }
     auto often = [adjust](kommander::raft_config& x) {
       x.compact_every_operations = 20;
+      x.log_tail_bytes_max = 0;
       x.max_entries_per_compaction = 7;
       x.snapshot_chunk_bytes = 100;
       x.snapshot_step_timeout = std::chrono::seconds{2};

@@ -93,7 +93,7 @@ CAF_TEST(the conformance cases find a state that ignores its set of keys) {
 CAF_TEST(logs are compacted and new nodes get the data) {
   test::temporary_directory directory;
   testing::cluster_options options;
-  options.adjust = [](raft_config& config) { config.compact_every_operations = 20; };
+  options.adjust = [](raft_config& config) { config.compact_every_operations = 20, config.log_tail_bytes_max = 0; };
   testing::cluster nodes{[&](caf::actor_system& system, std::size_t number) {
                            return spawn_keyed_state<word_list>(
                              system,

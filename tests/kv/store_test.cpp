@@ -114,6 +114,7 @@ CAF_TEST(logs are compacted and a new node receives the store) {
   testing::cluster_options options;
   options.adjust = [](raft_config& config) {
     config.compact_every_operations = 20;
+    config.log_tail_bytes_max = 0;
     config.snapshot_chunk_bytes = 1000; // parts end within records
   };
   store_cluster x{options};

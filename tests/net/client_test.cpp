@@ -377,11 +377,12 @@ CAF_TEST(clients may be kept from what changes leaders partitions and members) {
   auto dropped = counters().dropped_packets.load();
   auto remote = caf::actor_cast<caf::actor>(*found);
   caf::anon_send(remote, step_down{});
+  caf::anon_send(remote, checkpoint{partition_id{1}});
   caf::anon_send(remote, transfer_leadership{});
   caf::anon_send(remote, split_partition(partition_id{8}));
   caf::anon_send(remote, leave_cluster());
   CAF_CHECK(ask<propose_result>(*found, propose{partition_id{1}, "T", bytes{"x"}}).code == status::success);
-  CAF_CHECK_GREATER_OR_EQUAL(counters().dropped_packets.load(), dropped + 4);
+  CAF_CHECK_GREATER_OR_EQUAL(counters().dropped_packets.load(), dropped + 5);
   // A request ends with an error.
   caf::scoped_actor self{client};
   self->request(remote, caf::infinite, step_down{})

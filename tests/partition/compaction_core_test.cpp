@@ -102,7 +102,7 @@ CAF_TEST(a pass begins after the configured number of entries or bytes) {
   }
 }
 
-CAF_TEST(a low durable index delays a checkpoint) {
+CAF_TEST(a checkpoint neither overtakes nor holds back a durable index) {
   auto core = reporting();
   core.committed(200, 0);
   for (auto i : {50, 100, 150})
@@ -112,8 +112,8 @@ CAF_TEST(a low durable index delays a checkpoint) {
   CAF_CHECK_EQUAL(carry_out(core), 50u);
   core.committed(100, 0);
   core.handled(at(150), at(150));
-  CAF_CHECK_EQUAL(carry_out(core, 50), 100u); // now the checkpoint is the limit
-  CAF_CHECK_EQUAL(core.captures(), 1u);
+  CAF_CHECK_EQUAL(carry_out(core, 50), 150u);
+  CAF_CHECK_EQUAL(core.captures(), 0u);
 }
 
 CAF_TEST(a durable index above the delivered entries is limited) {
@@ -163,6 +163,77 @@ CAF_TEST(a hold retains entries but does not delay the kept state) {
   CAF_CHECK_EQUAL(core.holds(), 0u);
   core.committed(100, 0);
   CAF_CHECK_EQUAL(carry_out(core, 59), 90u);
+}
+
+CAF_TEST(a pass that was held back ends as soon as the tail is free) {
+  auto core = reporting();
+  core.keep_tail(at(20));
+  core.committed(100, 0);
+  core.capture(state_at(90));
+  core.handled(at(100), at(100));
+  CAF_CHECK_EQUAL(carry_out(core), 20u);
+  CAF_CHECK(core.limit() == compaction_limit::tail);
+  core.keep_tail(at(25));
+  CAF_CHECK_EQUAL(carry_out(core, 20), 20u); // no write for each answer of a follower
+  core.keep_tail(at(95));
+  CAF_CHECK_EQUAL(carry_out(core, 20), 90u);
+  CAF_CHECK(!core.is_due());
+}
+
+CAF_TEST(a compaction that is due names its limit and the time without progress) {
+  using std::chrono::seconds;
+  auto core = silent();
+  core.committed(99, 0);
+  CAF_CHECK(core.limit() == compaction_limit::none);
+  core.committed(1, 0);
+  CAF_CHECK(core.limit() == compaction_limit::no_durable_index);
+  core.handled(at(100), at(10));
+  core.capture(state_at(100));
+  CAF_CHECK(core.limit() == compaction_limit::none); // it may save soon
+  core.committed(100, 0);
+  core.look(time_point{seconds{5}});
+  CAF_CHECK(core.limit() == compaction_limit::machine);
+  core.hold(1, at(1));
+  core.handled(at(200), at(200));
+  CAF_CHECK_EQUAL(carry_out(core), 0u);
+  core.look(time_point{seconds{45}});
+  CAF_CHECK(core.limit() == compaction_limit::hold);
+  CAF_CHECK(core.stalled_for(time_point{seconds{45}}) == seconds{40});
+  core.release(1);
+  CAF_CHECK_EQUAL(carry_out(core), 100u);
+  core.look(time_point{seconds{46}});
+  CAF_CHECK(core.stalled_for(time_point{seconds{50}}) == seconds{0});
+}
+
+CAF_TEST(a failed write is repeated with its state unless a snapshot has replaced it) {
+  for (auto installs : {false, true}) {
+    auto core = reporting();
+    core.committed(100, 0);
+    core.capture(state_at(30));
+    core.handled(at(100), at(100));
+    CAF_REQUIRE(core.next().has_value());
+    core.failed(time_point{});
+    CAF_CHECK(core.limit() == compaction_limit::failed_write);
+    CAF_CHECK(!core.next());
+    if (installs)
+      core.installed(at(500), {});
+    core.look(time_point{std::chrono::seconds{1}});
+    auto again = core.next();
+    CAF_REQUIRE(again.has_value());
+    CAF_CHECK(again->repeats);
+    CAF_CHECK(installs ? !again->keep : again->keep == state_at(30));
+    core.ended(at(installs ? 500 : 30));
+    CAF_CHECK(core.limit() == compaction_limit::none);
+    CAF_CHECK(!core.next());
+  }
+}
+
+CAF_TEST(a disk that is nearly full makes a pass due early) {
+  compaction_core core{{}, {{}, {}, {}, at(0)}};
+  core.committed(10, 2'000'000);
+  CAF_CHECK(!core.is_due() && !core.wants_capture());
+  core.hurry(true);
+  CAF_CHECK(core.is_due() && core.wants_capture());
 }
 
 CAF_TEST(a blocked pass ends and the next pass tries again) {

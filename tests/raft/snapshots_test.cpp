@@ -18,7 +18,6 @@ snapshot_limits small_limits() {
   snapshot_limits x;
   x.sessions_max = 2;
   x.chunk_bytes = 4;
-  x.bytes_max = 10;
   x.step_timeout = seconds{10};
   return x;
 }
@@ -126,6 +125,28 @@ CAF_TEST(a session continues when the peer requests the next part) {
   CAF_CHECK(last.last);
   CAF_CHECK_EQUAL(last.digest, chain_digest(before, last));
   CAF_CHECK(!sender.wanted(peer, first->session, 5, now)); // this was the last part
+}
+
+CAF_TEST(a part is not repeated for the heartbeats that were ahead of it) {
+  sender.take(part(*sender.open(peer, now), "abcd"), head, now, 20);
+  for (std::uint64_t heard = 10; heard <= 20; ++heard)
+    CAF_CHECK(!sender.repeats(peer, heard, heard + 10, now += std::chrono::milliseconds{500}));
+  CAF_CHECK(sender.repeats(peer, 21, 31, now));
+  CAF_CHECK(!sender.repeats(peer, 31, 40, now + seconds{4}));
+}
+
+CAF_TEST(the pauses between repetitions grow and a slow answer delays the next repetition) {
+  constexpr std::chrono::milliseconds beat{50};
+  auto first = *sender.open(peer, now);
+  sender.take(part(first, "abcd"), head, now, 0);
+  std::vector<std::uint64_t> repeated;
+  for (std::uint64_t round = 1; round <= 20; ++round)
+    if (sender.repeats(peer, round, round, now += beat))
+      repeated.push_back(round);
+  CAF_CHECK((repeated == std::vector<std::uint64_t>{1, 3, 7, 15}));
+  sender.take(part(*sender.wanted(peer, first.session, 4, now), "ef"), head, now, 20); // after five heartbeats
+  CAF_CHECK(!sender.repeats(peer, 29, 29, now + 9 * beat));
+  CAF_CHECK(sender.repeats(peer, 30, 30, now + 10 * beat));
 }
 
 CAF_TEST(a part with a wrong position or size does not fit) {
@@ -249,14 +270,14 @@ CAF_TEST(an altered position or configuration ends the session) {
   CAF_CHECK_EQUAL(receiver.number(), 0u);
 }
 
-CAF_TEST(a snapshot that is too large is refused) {
-  take(chunk(0, "abcd"));
-  take(chunk(4, "efgh"));
-  auto decision = receiver.take(peer, chunk(8, "ijk"), now);
-  CAF_CHECK(!decision.write);
-  CAF_REQUIRE(decision.reply.has_value());
-  CAF_CHECK(decision.reply->answer == snapshot_answer::refused);
-  CAF_CHECK_EQUAL(receiver.number(), 0u);
+CAF_TEST(a snapshot may have any size and its parts may exceed the own limit) {
+  auto part = chunk(0, "");
+  part.data = bytes{std::string(std::size_t{16} << 20, 'x')};
+  digest = 0;
+  for (auto i = 0; i < 40; ++i, part.offset += part.data.size()) {
+    digest = part.digest = chain_digest(digest, part);
+    CAF_REQUIRE_EQUAL(take(part), part.offset + part.data.size());
+  }
 }
 
 CAF_TEST(a first chunk of another leader replaces the running session) {

@@ -129,7 +129,6 @@ void set_option(node_setup& setup, const std::string& name, const std::string& v
        options.quiesce_after = time_of(value);
      }},
     {"snapshot_chunk", [&] { options.snapshots.chunk_bytes = number(); }},
-    {"snapshot_bytes", [&] { options.snapshots.bytes_max = number(); }},
     {"snapshot_timeout", [&] { options.snapshots.step_timeout = time_of(value); }},
     {"snapshot_sessions", [&] { options.snapshots.sessions_max = number(); }},
   };
@@ -300,6 +299,8 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
     {"restart", restart},
     {"damage", damage},
     {"roll_back", roll_back},
+    {"copy_disk", [](cluster& c, arguments& a) { c.copy_disk(a.next_node()); }},
+    {"use_copy", [](cluster& c, arguments& a) { c.use_copy(a.next_node()); }},
     {"advance",
      [](cluster& c, arguments& a) {
        std::vector<node_id> nodes;

@@ -27,9 +27,13 @@ result<std::shared_ptr<budget_share>> node_impl::admit_status(std::size_t asked)
                                                + " partitions, but this node knows only " + std::to_string(known)
                                                + ": name existing ones, or none for all"};
   auto charge = std::make_shared<budget_share>(describing_);
+  auto most = describing_->limited({UINT64_MAX, UINT64_MAX});
   if (!charge->try_take({1, asked > 0 ? asked : known}))
-    return failure{status::proposal_queue_full,
-                   "too many requests for the status or the metrics are open on this node; repeat the request later"};
+    return failure{
+      status::proposal_queue_full,
+      "too many requests for the status or the metrics are open on this node; repeat the request later (at "
+      "most "
+        + std::to_string(most.entries) + ", for " + std::to_string(most.bytes) + " partitions)"};
   return charge;
 }
 
@@ -74,8 +78,7 @@ caf::result<node_status> node_impl::ask_for_status(const get_status& query, std:
     refuse_with(status::member_not_found, "it is not a member of the cluster");
     return promise;
   }
-  request(caller_, caf::infinite,
-          status_question{parts_.links->with_disk(query.node), {query.partitions, query.brief}})
+  request(caller_, caf::infinite, status_question{parts_.links->with_disk(query.node), {query.partitions, query.brief}})
     .then(
       [=, this](const status_report& report) mutable {
         charge->close();
@@ -99,9 +102,10 @@ caf::result<status_report> node_impl::on_status_request(const status_request& qu
   if (!charge)
     return status_report{charge.error().code, parts_.self.id, charge.error().message, {}};
   auto promise = make_response_promise<caf::typed_response_promise<status_report>>();
-  describe_node(query.partitions, query.brief, [promise, self = parts_.self.id, open = *charge](node_status&& found) mutable {
-    promise.deliver(status_report{status::success, self, {}, encode(found)});
-  });
+  describe_node(query.partitions, query.brief,
+                [promise, self = parts_.self.id, open = *charge](node_status&& found) mutable {
+                  promise.deliver(status_report{status::success, self, {}, encode(found)});
+                });
   return promise;
 }
 

@@ -32,7 +32,33 @@ void partition_impl::observe_state() {
   ticket_clock().observe({(delivery_.state().milliseconds() + 1) << hlc_timestamp::counter_bits, 0}, now());
 }
 
+/// Decides which entries stay for followers. A transfer ends if the entries after its snapshot cannot stay.
+void partition_impl::choose_tail() {
+  watch_.look(core_, std::min(core_.applied_index(), delivery_.handled()), export_, now());
+  auto is_low = parts_.disk->is_low();
+  const auto& needs = watch_.needs(core_, export_, parts_.tail.grace, now());
+  auto chosen = tail_.choose(needs, compaction_.sizes(), compaction_.kept(), is_low);
+  compaction_.hurry(is_low);
+  compaction_.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);
+  if (core_.is_leader())
+    watch_.note_unneeded(chosen ? chosen->after : core_.commit_index());
+  for (const auto& need : needs) {
+    auto session = need.receiver ? core_.snapshots_sent().session_of(need.receiver) : 0;
+    if (session == 0 || need.after >= compaction_.kept() || (chosen && chosen->after <= need.after))
+      continue;
+    std::string why = is_low ? "the leader's disk has no room for the entries after it: free some space"
+                             : "the log grows faster than the transfer: raise snapshot_bytes_per_second or "
+                               "log_tail_bytes_max, or write less";
+    log_->warn("partition {}: the snapshot for {} is abandoned, because {}", partition_.value(),
+               parts_.links->short_name(need.receiver), why);
+    watch_.note_problem(need.receiver, "its last snapshot was abandoned, because " + why);
+    step_within(snapshot_unavailable_input{need.receiver, session});
+  }
+}
+
 void partition_impl::compact() {
+  if (works() && compaction_.is_due())
+    choose_tail();
   while (auto next = works() ? compaction_.next() : std::nullopt) {
     compaction_state_ = std::move(next->keep);
     auto before = core_.log().boundary();
@@ -42,6 +68,8 @@ void partition_impl::compact() {
       ++inputs_; // the core's output has the new boundary
       return;
     }
+    if (next->repeats)
+      return send_compaction(before);
     if (compaction_state_)
       return send_compaction({});
     compaction_.ended(before.index);
@@ -60,11 +88,34 @@ void partition_impl::send_compaction(log_position boundary) {
 }
 
 void partition_impl::on_compacted(const wal_compacted& result) {
-  if (!works() || !result.failure.empty())
-    return; // after a failure, the log is not compacted until the next start
-  compaction_.ended(core_.log().boundary().index);
+  if (!works())
+    return;
+  if (result.failure.empty()) {
+    compaction_.ended(core_.log().boundary().index);
+  } else {
+    compaction_.failed(now());
+    unquiesce(); // a tick repeats the write
+  }
   compact();
   stepped(0);
+}
+
+void partition_impl::describe_progress(partition_status& result) {
+  watch_.look(core_, result.applied, export_, now());
+  compaction_.look(now());
+  result.stalled_for = watch_.stalled_for(now());
+  result.compaction_stalled_for = compaction_.stalled_for(now());
+  switch (compaction_.limit()) {
+    case compaction_limit::none: break;
+    case compaction_limit::no_durable_index: result.compaction = compaction_obstacle::no_durable_index; break;
+    case compaction_limit::machine: result.compaction = compaction_obstacle::machine_lags; break;
+    case compaction_limit::hold: result.compaction = compaction_obstacle::hold; break;
+    case compaction_limit::failed_write: result.compaction = compaction_obstacle::write_failed; break;
+    case compaction_limit::tail:
+      auto is_sending = core_.snapshots_sent().lowest_position(result.last) < result.first;
+      result.compaction = is_sending ? compaction_obstacle::snapshot : compaction_obstacle::follower;
+      break;
+  }
 }
 
 // -- holds --------------------------------------------------------------------------------------------------------

@@ -13,6 +13,13 @@ namespace {
 /// Maximum number of copies of the state, and of copies of the log, at the same time.
 constexpr std::size_t copies_max = 32;
 
+/// Maximum size of a part, whatever a request asks for.
+constexpr std::size_t copy_part_bytes_max = std::size_t{4} << 20;
+
+std::size_t part_bytes_of(std::size_t wanted) {
+  return std::clamp<std::size_t>(wanted, 1, copy_part_bytes_max);
+}
+
 /// Separates the sessions of copies from those of snapshots and range exports.
 constexpr snapshot_session copy_sessions = snapshot_session{1} << 62;
 
@@ -42,10 +49,10 @@ caf::result<state_part> partition_impl::on_copy_state(const copy_state& request)
   if (request.offset == 0) {
     copy.session = copy_sessions | ++last_copy_;
     copy.at = request.at;
-    copy.bytes_max = request.bytes_max;
+    copy.bytes_max = part_bytes_of(request.bytes_max);
   }
   if (request.offset != 0 || !request.at)
-    export_.read({node_id{}, copy.session, request.offset, request.bytes_max});
+    export_.read({node_id{}, copy.session, request.offset, part_bytes_of(request.bytes_max)});
   copy.waits = request.offset == 0 && request.at;
   continue_exports();
   stepped(may_push() ? 1 : 0);
@@ -180,7 +187,7 @@ void partition_impl::serve_log_copies() {
         promise.deliver(log_part{status::success, {}, first});
       return !wanted.waits;
     }
-    send(parts_.reader, wal_read{partition_, copy_reader, wanted.first, last, wanted.bytes_max,
+    send(parts_.reader, wal_read{partition_, copy_reader, wanted.first, last, part_bytes_of(wanted.bytes_max),
                                  caf::actor_cast<wal_read_client>(this)});
     log_reads_.push_back(promise); // the reader answers in order
     return true;

@@ -17,9 +17,15 @@ std::size_t weight_of(const std::string& type, const bytes& payload) {
   return entry{}.weight() + type.size() + payload.size();
 }
 
+bool closes_session(const propose& request) {
+  return request.payloads.empty() && request.client && request.type == close_session_type;
+}
+
 } // namespace
 
 queue_cost cost_of(const propose& request) noexcept {
+  if (closes_session(request))
+    return small_request;
   queue_cost cost{request.payloads.size(), 0};
   for (const auto& payload : request.payloads)
     cost.bytes += weight_of(request.type, payload);
@@ -74,6 +80,7 @@ void partition_impl::submit(propose& request, caller&& to) {
   auto cost = cost_of(request);
   if (auto early = answer_early(request)) {
     suspect_leader();
+    wake_without_room();
     parts_.proposals->give_back(cost);
     parts_.counters->count_proposal(early->code, cost.entries);
     deliver_to(*this, to, std::move(*early));
@@ -87,6 +94,8 @@ void partition_impl::submit(propose& request, caller&& to) {
   entry_type type{request.type};
   propose_input input;
   input.entries.reserve(request.payloads.size());
+  if (closes_session(request))
+    input.entries.push_back({ticket, entry_kind::noop, type, {}, {request.client, request.sequence}});
   for (auto& payload : request.payloads) {
     auto content = request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key_hash);
     input.entries.push_back({ticket, kind, type, std::move(content), {request.client, request.sequence}});
@@ -182,7 +191,12 @@ void partition_impl::roll_back_overdue(const std::vector<hlc_timestamp>& tickets
 pending_tickets partition_impl::list_tickets() const {
   pending_tickets result;
   result.code = works() ? status::success : stopping_ ? status::stopping : status::errored;
-  for (const auto& [ticket, open] : delivery_.state().tickets().open()) {
+  const auto& all = delivery_.state().tickets().open();
+  if (all.size() > listed_tickets_max)
+    result.reason = "these are the oldest of " + std::to_string(all.size()) + " tickets; decide them to see the next ones";
+  for (const auto& [ticket, open] : all) {
+    if (result.tickets.size() == listed_tickets_max)
+      break;
     std::uint64_t sum = 0;
     for (const auto& proposed : open.entries)
       sum += proposed.payload.size();
@@ -207,6 +221,8 @@ std::optional<propose_result> partition_impl::answer_early(const propose& reques
   }
   if (auto moved = owner().refusal(request.key_hash, request.expected_generation))
     return refusal(status::partition_moved, explain_moved(*moved, request.key_hash));
+  if (auto refused = refuse_without_room())
+    return refused;
   return request.auto_commit ? std::nullopt : refuse_undecided();
 }
 
@@ -243,7 +259,7 @@ bool partition_impl::is_applied(log_index index) const noexcept {
 /// Refuses a proposal that is invalid on every node.
 std::optional<propose_result> partition_impl::refuse_content(const propose& request) const {
   auto invalid = [this](std::string reason) { return refusal(status::invalid_argument, std::move(reason)); };
-  if (request.payloads.empty())
+  if (request.payloads.empty() && !closes_session(request))
     return invalid("a proposal needs at least one payload");
   if (request.type.size() > type_bytes_max)
     return invalid("the type has " + std::to_string(request.type.size()) + " bytes; at most 255 are allowed");
@@ -282,16 +298,19 @@ std::optional<propose_result> partition_impl::refuse_payloads(const propose& req
   for (const auto& payload : request.payloads) {
     if (payload.size() > parts_.payload_bytes_max)
       return too_large("a payload has " + std::to_string(payload.size()) + " bytes, but payload_bytes_max is "
-                       + std::to_string(parts_.payload_bytes_max));
+                       + std::to_string(parts_.payload_bytes_max) + ": divide it");
     sum += weight_of(request.type, payload);
   }
+  if (sum > proposal_bytes_max)
+    return too_large("the proposal takes " + std::to_string(sum) + " bytes, but nodes send each other "
+                     + std::to_string(proposal_bytes_max) + " at most: divide it");
   if (sum > parts_.options.proposal_queue_bytes_max)
     return too_large("the proposal takes " + std::to_string(sum) + " bytes, but proposal_queue_bytes_max is "
-                     + std::to_string(parts_.options.proposal_queue_bytes_max));
+                     + std::to_string(parts_.options.proposal_queue_bytes_max) + ": divide it");
   if (request.payloads.size() > parts_.options.proposal_queue_entries_max)
     return too_large("the proposal has " + std::to_string(request.payloads.size())
                      + " payloads, but proposal_queue_entries_max is "
-                     + std::to_string(parts_.options.proposal_queue_entries_max));
+                     + std::to_string(parts_.options.proposal_queue_entries_max) + ": divide it");
   return std::nullopt;
 }
 
@@ -301,7 +320,7 @@ std::optional<propose_result> partition_impl::refuse_undecided() const {
   auto full = [this](std::size_t count, const char* unit, const char* setting, std::size_t most) {
     return refusal(status::proposal_queue_full, "partition " + to_string(partition_) + " has " + std::to_string(count)
                                                   + unit + " undecided manual proposals, but " + setting + " is "
-                                                  + std::to_string(most));
+                                                  + std::to_string(most) + ": commit or roll back some of them");
   };
   if (tickets.open().size() >= parts_.undecided_proposals_max)
     return full(tickets.open().size(), "", "undecided_proposals_max", parts_.undecided_proposals_max);

@@ -139,15 +139,26 @@ partition_status partition_impl::describe() {
   result.waiting_proposals = core_.waiting_proposals();
   result.pending_tickets = delivery_.state().tickets().open().size();
   result.sessions = delivery_.state().sessions().size();
+  result.counted_sessions = delivery_.state().sessions().counted(ticket_clock().milliseconds(now()));
   result.checkpoint = delivery_.state().checkpoint();
   result.ready = works() && core_.is_ready() && !core_.is_handing_over() && !(partition_ && halt_);
+  result.votes = core_.configurations().current().is_voter(parts_.options.self);
   result.restored = restored();
   result.quiesced = works() && core_.is_quiesced();
   result.load = describe_load();
   auto lacks_data = delivery_.state().lacks() || (halt_ && halt_->cause == halt_cause::lacking); // partition 0 only
   result.snapshot_required = (snapshot_required_ && !core_.is_leader()) || lacks_data;
-  result.quarantined = core_.is_quarantined();
+  result.quarantine_reason = explain_quarantine();
+  result.quarantined = !result.quarantine_reason.empty();
   result.failure = failure_.empty() && halt_ ? halt_->reason : failure_;
+  if (result.failure.empty())
+    result.failure = explain_waiting_machine();
+  result.state_bytes = state_bytes_;
+  result.log_bytes = compaction_.log_bytes();
+  const auto& group = core_.configurations().current();
+  result.voters = without_disks(group.voters);
+  result.former_voters = without_disks(group.old_voters);
+  describe_progress(result);
   if (const auto* self = std::get_if<leader>(&core_.role()))
     for (const auto& [id, state] : self->peers) {
       auto& peer = result.peers.emplace_back();
@@ -161,6 +172,10 @@ partition_status partition_impl::describe() {
       // A new leader knows nothing about a silent peer. The whole log as its lag would be a false alarm.
       peer.lag = distance(state.heard != time_point{} ? state.match() : state.next() - 1, core_.log().last());
       peer.state = state.paused() ? catch_up_state::saturated : static_cast<catch_up_state>(state.mode());
+      peer.quarantined = state.quarantined;
+      peer.votes = group.is_voter(id);
+      peer.stalled_for = watch_.stalled_for(id, now());
+      peer.problem = watch_.problem(id);
       describe_snapshot(id, peer);
     }
   return result;

@@ -4,6 +4,7 @@
 
 #include "actors/common/log_metadata.hpp"
 #include "actors/partition/actor/partition_impl.hpp"
+#include "actors/partition/quarantine_text.hpp"
 
 namespace kommander {
 
@@ -39,7 +40,13 @@ void partition_impl::on_durable_state(const durable_state& reply, log_index deli
     return fail("the state machine has data of cluster " + cluster_text(reply.cluster) + " for partition "
                 + to_string(partition_) + ", but this node belongs to cluster " + cluster_text(parts_.cluster)
                 + "; start it with the data of this cluster, or with an empty directory");
+  state_bytes_ = reply.state_bytes;
+  if (!reply.directory.empty())
+    parts_.disk->watch(reply.directory);
   auto durable = reply.index;
+  auto jumps = follows_recovery(core_, parts_.recovered.configs, durable);
+  if (auto reason = lost_for_good(core_, durable); !reason.empty() && !jumps)
+    return fail(std::move(reason));
   auto kept = compaction_.kept();
   auto needed = std::min(kept, delivered);
   if (!partition_ && durable < std::max(delivery_.state().lacks(), needed))
@@ -52,10 +59,31 @@ void partition_impl::on_durable_state(const durable_state& reply, log_index deli
         "empty directory if the other members are up");
   compaction_.machine_holds(durable);
   delivery_.skip_until(durable);
-  step(machine_holds_input{durable});
+  step(machine_holds_input{jumps ? std::max(durable, core_.log().last() + 1) : durable});
+  if (jumps && core_.applied_index() < core_.log().last())
+    step_within(jump_input{});
   delivers_ = true;
   tell(restore_started{partition_, std::max(durable, kept)});
   after_delivery();
+}
+
+/// After a recovery, the log continues behind the state machine's entries, as after a snapshot. So later replicas get these
+/// entries with a snapshot, and the state machine misses no new one.
+void partition_impl::jump_to_machine() {
+  auto at = core_.doubts().machine_index();
+  auto last = core_.log().last();
+  if (at <= last || core_.applied_index() != last || core_.is_quarantined() || core_.is_leader()
+      || !core_.configurations().current().is_only_voter(parts_.options.self))
+    return;
+  log_->warn("partition {}: the log has lost the entries after {}. It continues after {} with the state machine's data",
+             partition_.value(), last.value(), at.value());
+  auto state = delivery_.state();
+  state.commit({at, {}, {}, entry_kind::noop, {}, {}});
+  compaction_state_.reset();
+  installed_state_ = state_snapshot{at, state.encode()};
+  delivery_.installed(std::move(state));
+  compaction_.installed(at, delivery_.state().checkpoint());
+  step_within(jump_input{});
 }
 
 /// True for another cluster than that of this node, and of its log before a recovery.
@@ -79,12 +107,10 @@ void partition_impl::machine_lacks() {
 void partition_impl::serve_snapshots(raft_output& out) {
   close_snapshots(out.snapshot_closed);
   for (const auto& wanted : out.snapshot_reads) {
+    if (wanted.session != core_.snapshots_sent().session_of(wanted.peer))
+      continue; // it has ended since
     if (exports()) {
-      if (wanted.offset == 0) {
-        parts_.counters->snapshots_sent.add();
-        export_failed_ = false;
-      }
-      export_.read(wanted);
+      turns_.ask(wanted);
       continue;
     }
     log_->warn("partition {}: {} needs compacted entries, and the state machine does not export its state. The node "
@@ -104,6 +130,14 @@ void partition_impl::serve_snapshots(raft_output& out) {
 }
 
 void partition_impl::continue_exports() {
+  for (const auto& wanted : turns_.take_reads()) {
+    if (wanted.offset == 0) {
+      parts_.counters->snapshots_sent.add();
+      export_failed_ = false;
+      watch_.snapshot_begun(wanted.peer);
+    }
+    export_.read(wanted);
+  }
   // An export begins when the state machine has applied exactly the entries in the library's state.
   auto at = settled();
   auto rests = exports_alone() || (delivers_ && delivery_.rests());
@@ -118,7 +152,15 @@ void partition_impl::continue_exports() {
   for (const auto& question : export_.take_questions())
     ask_machine(question);
   for (auto& chunk : export_.take_chunks())
-    chunk.peer ? step_within(std::move(chunk)) : give_part(std::move(chunk));
+    if (!chunk.peer)
+      give_part(std::move(chunk));
+    else if (auto pause = turns_.offer(std::move(chunk), now()); pause > duration{0})
+      delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), snapshot_turn{});
+  for (auto& part : turns_.take_parts(now())) {
+    if (part.last)
+      watch_.snapshot_sent(part.peer, part.index, part.offset + part.data.size());
+    step_within(std::move(part));
+  }
   for (const auto& failure : export_.take_failures())
     failure.peer ? step_within(failure) : fail_copy(failure.session);
 }
@@ -141,6 +183,8 @@ void partition_impl::ask_machine(const snapshot_export::question& question) {
     log_->warn("partition {}: the state machine does not export its state for {}: {}", partition_.value(),
                peer ? parts_.links->short_name(peer) : "a copy", text_of(reason));
     export_failed_ = export_failed_ || peer;
+    if (peer)
+      watch_.note_problem(peer, "the leader's state machine has refused to export its state: " + text_of(reason));
     export_.failed(peer, session);
     continue_exports();
     stepped(0);
@@ -154,13 +198,43 @@ void partition_impl::close_snapshots(const std::vector<snapshot_close>& closed) 
     if (!peer) {
       if (session == import_.session() || (import_part_ && session == import_part_->session))
         abort_import();
-    } else if (export_.close(peer, session)) {
-      tell_machine(end_export{partition_, session});
+      continue;
     }
+    auto has_begun = export_.close(peer, session);
+    if (has_begun)
+      tell_machine(end_export{partition_, session});
+    if (has_begun && core_.needs_snapshot(peer))
+      watch_.snapshot_lost(peer);
+    turns_.close(peer, session); // the next export begins after the end of this one
   }
 }
 
-void partition_impl::note_snapshot_required(bool required) {
+void partition_impl::watch_snapshots() {
+  if (core_.snapshots_sent().size() == 0)
+    return;
+  for (auto peer : core_.snapshots_sent().peers())
+    turns_.set_answers(peer, !watch_.is_away(core_, peer, now()));
+  continue_exports();
+}
+
+/// A partition that has stopped holds nothing in its state machine, and no share of the node's limits.
+void partition_impl::end_transfers() {
+  end_range_export();
+  for (auto session : export_.close_all())
+    tell_machine(end_export{partition_, session});
+  abort_import();
+  turns_.close_all();
+  tail_.choose({}, compaction_.sizes(), {}, false);
+}
+
+void partition_impl::note_snapshot_reply(node_id peer, const snapshot_reply& reply) {
+  if (reply.answer == snapshot_answer::refused && core_.needs_snapshot(peer))
+    watch_.note_problem(peer, "it has refused the last snapshot; its own log has the reason");
+}
+
+void partition_impl::note_heartbeat(const heartbeat& beat) {
+  watch_.note_unneeded(beat.unneeded);
+  auto required = beat.snapshot_required;
   if (required && !snapshot_required_)
     log_->error(
       "partition {}: the leader has compacted entries that this replica needs, and its state machine does "
@@ -173,6 +247,11 @@ void partition_impl::note_snapshot_required(bool required) {
 void partition_impl::describe_snapshot(node_id peer, peer_status& result) {
   if (!core_.needs_snapshot(peer))
     return;
+  if (turns_.waits(peer))
+    result.problem = "its snapshot waits for others: the leader's node sends at most snapshot_sessions_max ("
+                     + std::to_string(parts_.options.snapshots.sessions_max) + ") at a time";
+  else if (!exports())
+    result.problem = "it needs compacted entries, but the leader's state machine does not export its state";
   auto sent = export_.sent_to(peer);
   result.snapshot_bytes = sent.value_or(0);
   if (withholds_snapshots() && result.snapshot_bytes == 0)

@@ -1,5 +1,5 @@
-# Chunks and answers are lost or duplicated. The leader resends its chunk when the peer answers a heartbeat. The
-# follower stores each chunk once, and answers a duplicate with the next position.
+# Chunks and answers are lost or duplicated. The leader resends its chunk when the peer answers a later heartbeat,
+# with growing pauses. The follower stores each chunk once, and answers a duplicate with the next position.
 
 > silently nodes 1 2 3 snapshot_chunk=4
 > silently time_out 1
@@ -37,6 +37,10 @@
   3->1 snapshot_reply term=1 session=1 wants=4
 > drop 3->1
   3->1 snapshot_reply is lost
+> silently advance 1 100
+> silently deliver 1->3 heartbeat
+> deliver 3->1
+  3->1 heartbeat_reply
 > silently advance 1 100
 > silently deliver 1->3 heartbeat
 > deliver 3->1

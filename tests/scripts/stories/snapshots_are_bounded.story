@@ -1,7 +1,6 @@
-# Two peers need a snapshot, and only one may be sent at a time. The second one begins after the first. A receiver
-# refuses a snapshot above its size limit.
+# Two peers need a snapshot, and only one may be sent at a time. The second one begins after the first.
 
-> silently nodes 1 2 3 4 5 snapshot_chunk=4 snapshot_sessions=1 snapshot_bytes=6 snapshot_timeout=300
+> silently nodes 1 2 3 4 5 snapshot_chunk=4 snapshot_sessions=1 snapshot_timeout=300
 > silently time_out 1
 > silently settle
 > silently isolate 4

@@ -86,7 +86,6 @@ void checker::check_snapshots(view& x, const raft_core& core, const raft_output&
     require(each.bytes_max <= limits.chunk_bytes, "too much of a snapshot is asked for");
   for (const auto& each : out.snapshot_writes) {
     require(!x.importing, "a part of a snapshot is stored while one is imported");
-    require(each.offset + each.data.size() <= limits.bytes_max, "a snapshot is too large");
     x.importing = each.last;
   }
 }

@@ -1,0 +1,111 @@
+#include "actors/partition/replica_watch.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace kommander {
+
+void replica_watch::look(const raft_core& core, log_index applied, const snapshot_export& exports, time_point now) {
+  const auto* self = std::get_if<leader>(&core.role());
+  auto commit = core.commit_index();
+  applying_.look(applied < commit, applied.value(), now);
+  committing_.look(self != nullptr && commit < core.log().last(), commit.value(), now);
+  if (std::exchange(term_, core.current_term()) != core.current_term() || self == nullptr)
+    peers_.clear();
+  if (self == nullptr)
+    return;
+  std::erase_if(peers_, [self](const auto& each) { return !self->peers.contains(each.first); });
+  for (const auto& [id, state] : self->peers) {
+    auto& peer = peers_[id];
+    auto has_more = std::exchange(peer.match, state.match()) < state.match();
+    auto sent = exports.sent_to(id).value_or(0);
+    if (std::exchange(peer.sent, sent) < sent || has_more)
+      ++peer.advances;
+    if (has_more)
+      peer.problem.clear();
+    if (state.match() >= commit)
+      peer.installs = {};
+    peer.stall.look(state.match() < core.log().last(), peer.advances, now);
+  }
+}
+
+void replica_watch::note_problem(node_id peer, std::string sentence) {
+  peers_[peer].problem = std::move(sentence);
+  peers_[peer].is_explained = true;
+}
+
+void replica_watch::snapshot_begun(node_id peer) {
+  peers_[peer].is_explained = false;
+}
+
+void replica_watch::snapshot_sent(node_id peer, log_index index, std::uint64_t size) {
+  peers_[peer].installs = index;
+  peers_[peer].installs_bytes = size;
+}
+
+void replica_watch::snapshot_lost(node_id peer) {
+  if (!peers_[peer].is_explained)
+    note_problem(peer,
+                 "its last snapshot has ended early: the peer has restarted, or the export, the link or the import "
+                 "has not advanced for snapshot_step_timeout");
+}
+
+const std::vector<tail_need>& replica_watch::needs(const raft_core& core, const snapshot_export& exports,
+                                                   duration grace, time_point now) {
+  needs_.clear();
+  auto boundary = core.log().boundary().index;
+  auto add = [&](const tail_need& need) {
+    if (need.after >= boundary)
+      needs_.push_back(need);
+  };
+  const auto* self = std::get_if<leader>(&core.role());
+  if (self == nullptr) {
+    add({std::max(unneeded_, boundary)});
+    return needs_;
+  }
+  for (const auto& [id, state] : self->peers) {
+    const auto& peer = peers_[id];
+    auto away = is_away(core, id, now);
+    if (auto index = exports.index_for(id))
+      add({*index, away, peer.sent, id});
+    if (silent_for(id, state, now) >= grace)
+      continue;
+    if (peer.installs)
+      add({std::max(peer.installs, state.match()), away, peer.installs_bytes});
+    if (state.mode() == replication_mode::replicate)
+      add({state.match(), away});
+    if (state.mode() == replication_mode::probe) { // the end of its log is somewhere between these two
+      add({std::max(state.match(), boundary), away});
+      add({state.next() - 1, away});
+    }
+  }
+  return needs_;
+}
+
+std::chrono::milliseconds replica_watch::stalled_for(time_point now) const noexcept {
+  return std::max(applying_.stalled_for(now), committing_.stalled_for(now));
+}
+
+std::chrono::milliseconds replica_watch::stalled_for(node_id peer, time_point now) const {
+  auto found = peers_.find(peer);
+  return found != peers_.end() ? found->second.stall.stalled_for(now) : std::chrono::milliseconds{0};
+}
+
+bool replica_watch::is_away(const raft_core& core, node_id peer, time_point now) const {
+  const auto* self = std::get_if<leader>(&core.role());
+  return self != nullptr && self->peers.contains(peer)
+         && silent_for(peer, self->peers.at(peer), now) >= 2 * core.options().election_timeout_max;
+}
+
+std::string replica_watch::problem(node_id peer) const {
+  auto found = peers_.find(peer);
+  return found != peers_.end() ? found->second.problem : std::string{};
+}
+
+/// Silence counts only while the peer lacks entries, because the peers of an idle partition say nothing.
+duration replica_watch::silent_for(node_id peer, const progress& state, time_point now) const {
+  duration stalled = stalled_for(peer, now);
+  return state.heard == time_point{} ? stalled : std::min(stalled, now - state.heard);
+}
+
+} // namespace kommander
