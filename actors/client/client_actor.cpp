@@ -131,8 +131,10 @@ node_id id_of(const client_node& node) {
   return node.id ? node.id : derive_node_id(label_of(node));
 }
 
-client_core_options options_of(const client_config& config, std::function<std::string(node_id)> name_of) {
+client_core_options options_of(const client_config& config, time_point now,
+                               std::function<std::string(node_id)> name_of) {
   client_core_options options;
+  options.clock_offset = wall_microseconds() - static_cast<std::uint64_t>(now.time_since_epoch().count());
   options.name_of = std::move(name_of);
   options.backoff_min = tick_interval; // a transfer of the leadership takes only some milliseconds
   options.sessions.seed = config.seed;
@@ -149,7 +151,7 @@ public:
     : client_base::base{actor},
       config_{std::move(config)},
       log_{component_logger("client")},
-      core_{options_of(config_, [this](node_id id) { return name_of(id); })} {
+      core_{options_of(config_, now(), [this](node_id id) { return name_of(id); })} {
     // nop
   }
 
@@ -182,6 +184,9 @@ public:
   }
 
   void on_exit() override {
+    for (const auto& order : core_.closings())
+      caf::anon_send(nodes_.at(order.node).handle,
+                     close_session(order.partition, order.session.client, order.session.sequence));
     for (auto& [number, write] : writes_)
       write.promise.deliver(
         write.was_sent
@@ -314,7 +319,7 @@ private:
     auto key_hash = route_key(write.key);
     auto number = add({.key_hash = key_hash, .bytes = bytes}, write.timeout);
     if (!number)
-      return refusal(status::proposal_queue_full, "too many requests of this client are open");
+      return refusal(status::proposal_queue_full, crowd_problem());
     auto promise = make_response_promise<write_promise>();
     writes_.emplace(number, open_write{std::move(write), key_hash, promise, {}, false});
     go_on();
@@ -327,7 +332,7 @@ private:
       add({.key_hash = key_hash, .bytes = request_bytes, .is_write = false, .policy = read.policy}, read.timeout);
     if (!number)
       return client_read_result{
-        {}, {}, {status::proposal_queue_full, {}, {}, "too many requests of this client are open"}};
+        {}, {}, {status::proposal_queue_full, {}, {}, crowd_problem()}};
     auto promise = make_response_promise<read_promise>();
     reads_.emplace(number, open_read{read.policy, key_hash, promise, {}});
     go_on();
@@ -342,11 +347,17 @@ private:
     auto number = add(wanted, question.timeout);
     if (!number)
       return client_query_result{
-        {}, refused_query(status::proposal_queue_full, "too many requests of this client are open")};
+        {}, refused_query(status::proposal_queue_full, crowd_problem())};
     auto promise = make_response_promise<query_promise>();
     queries_.emplace(number, asked_query{std::move(question), key_hash, promise, {}});
     go_on();
     return promise;
+  }
+
+  [[nodiscard]] std::string crowd_problem() const {
+    return "too many requests of this client are open; wait for answers (open_requests_max is "
+           + std::to_string(config_.open_requests_max) + ", open_bytes_max is " + std::to_string(config_.open_bytes_max)
+           + ")";
   }
 
   [[nodiscard]] std::string size_problem(std::size_t bytes) const {
@@ -383,11 +394,10 @@ private:
   }
 
   void carry_out(const client_send& order) {
-    auto forwards = hidden_leaders_.contains(order.partition); // otherwise the client learns the leader
     if (auto write = writes_.find(order.request); write != writes_.end()) {
       write->second.was_sent = true;
       propose message{order.partition, write->second.what.type, write->second.what.payloads};
-      message.forward = forwards;
+      message.forward = order.forwards;
       message.key_hash = write->second.key_hash;
       message.client = order.session.client;
       message.sequence = order.session.sequence;
@@ -395,11 +405,11 @@ private:
     } else if (auto read = reads_.find(order.request); read != reads_.end()) {
       read_barrier message{order.partition, read->second.policy};
       message.key_hash = read->second.key_hash;
-      message.forward = forwards;
+      message.forward = order.forwards;
       ask(order, message, reads_);
     } else if (auto asked = queries_.find(order.request); asked != queries_.end()) {
       query message{order.partition, asked->second.what.payload, asked->second.what.policy};
-      message.forward = forwards;
+      message.forward = order.forwards;
       message.key_hash = asked->second.key_hash;
       ask(order, std::move(message), queries_);
     }
@@ -412,6 +422,8 @@ private:
       .then(
         [=, this, &open](decltype(Open::last)& answer) {
           node_verdict verdict{answer.code, answer.leader.id, answer.reason};
+          if constexpr (std::is_same_v<Open, open_write>)
+            verdict.first_sequence = answer.first_sequence;
           if (auto found = open.find(order.request); found != open.end())
             found->second.last = std::move(answer);
           on_answer(order, verdict);
@@ -424,10 +436,6 @@ private:
   }
 
   void on_answer(const client_send& order, const node_verdict& verdict) {
-    if (verdict.leader && !nodes_.contains(verdict.leader))
-      hidden_leaders_.insert(order.partition);
-    else
-      hidden_leaders_.erase(order.partition);
     core_.tick(now());
     core_.answered(order.request, order.attempt, verdict);
     go_on();
@@ -526,7 +534,6 @@ private:
   std::map<request_number, open_write> writes_;
   std::map<request_number, open_read> reads_;
   std::map<request_number, asked_query> queries_;
-  std::set<partition_id> hidden_leaders_; ///< Partitions with a leader that has no known client port.
   roster_timer timer_;                    ///< Null while no node is connected.
   roster_version roster_version_;         ///< Newest known one.
   node_id roster_node_;                   ///< Node that was last asked for the roster.

@@ -30,6 +30,11 @@ remedy remedy_for(status code) noexcept {
   }
 }
 
+/// A full disk usually stays full for longer than a request waits. But its refusal says nothing about an earlier attempt.
+bool is_last_word(const node_verdict& verdict, bool is_unknown) noexcept {
+  return verdict.code == status::disk_full && !is_unknown;
+}
+
 /// Number of requests to a node that names itself as the leader, but is not ready, before other nodes are tried.
 constexpr unsigned unready_asks_max = 3;
 
@@ -57,8 +62,12 @@ void client_core::disconnected(node_id node) {
   wants_map_ = true; // another node may have replaced it
   node_verdict lost{status::replication_failed, {}, options_.name_of(node) + " was lost before it answered"};
   for (auto& [number, request] : requests_)
-    if (request.node == node)
+    if (request.node == node) {
+      // A path that loses large packets accepts the next connection, and loses the request again.
+      if (now_ - request.sent >= options_.attempt_timeout / 2)
+        avoided_[node] = now_ + options_.avoid_time;
       abandon(number, request, lost);
+    }
   for (auto& [id, queue] : queues_)
     leave(queue, node);
   pump();
@@ -89,20 +98,24 @@ void client_core::answered(request_number number, std::uint64_t attempt, const n
   if (!request.node || request.attempt != attempt) {
     // A late success of an earlier attempt ends a write, because all attempts are the same write. A late read does not
     // count.
+    if (verdict.code == status::success)
+      avoided_.erase(request.silent); // it was only slow
     if (verdict.code == status::success && request.what.is_write)
       succeeded(at, request.node);
     return pump();
   }
   auto node = request.node;
   end_attempt(number, request);
+  auto& queue = queues_[*request.partition];
+  queue.forwards = verdict.leader && verdict.leader != node && !is_usable(verdict.leader);
   if (verdict.code == status::success) {
-    auto& queue = queues_[*request.partition];
+    avoided_.erase(node);
     queue.failures = 0;
     queue.not_before = time_point{};
     if (queue.leader == node)
       queue.is_confirmed = true;
     succeeded(at, node);
-  } else if (auto what = remedy_for(verdict.code); what == remedy::none) {
+  } else if (auto what = remedy_for(verdict.code); what == remedy::none || is_last_word(verdict, request.is_unknown)) {
     end(at, verdict.code, verdict.reason);
   } else if (what == remedy::new_session) {
     request.trouble = verdict;
@@ -121,13 +134,39 @@ void client_core::tick(time_point now) {
     next_look_ = now_ + options_.attempt_timeout / 8;
     // A node that hangs keeps its connections, so only its silence shows the failure.
     auto before = now_ - options_.attempt_timeout;
+    std::erase_if(avoided_, [this](const auto& each) { return each.second <= now_; });
     for (auto& [number, request] : requests_)
-      if (request.node && request.sent <= before)
+      if (request.node && now_ - request.sent >= patience_for(request)) {
+        avoided_[request.node] = now_ + options_.avoid_time;
+        request.silent = request.node;
+        ++request.silences;
         abandon(number, request, {status::proposal_timeout, {}, options_.name_of(request.node) + " does not answer"});
+      }
     if (map_asked_ && map_asked_at_ <= before)
       map_answered(map_asked_, nullptr);
   }
   pump();
+}
+
+/// A large request needs time on a slow link. The size of an answer is unknown, so a read waits longer each time.
+duration client_core::patience_for(const open_request& request) const {
+  auto doublings = request.what.is_write ? 0U : std::min(request.silences, 4U);
+  return options_.attempt_timeout * (1 << doublings)
+         + std::chrono::seconds{request.what.bytes / options_.bytes_per_second_min};
+}
+
+std::uint64_t client_core::clock() const noexcept {
+  return static_cast<std::uint64_t>(now_.time_since_epoch().count()) + options_.clock_offset;
+}
+
+std::vector<client_send> client_core::closings() {
+  std::vector<client_send> result;
+  if (!nodes_.empty())
+    for (const auto& [partition, number] : sessions_.closing_numbers()) {
+      auto leader = queues_[partition].leader;
+      result.push_back({{}, 0, is_usable(leader) ? leader : next_host(partition), partition, number, true});
+    }
+  return result;
 }
 
 // -- the map ------------------------------------------------------------------------------------------------------
@@ -203,6 +242,10 @@ void client_core::enqueue(request_number number, const open_request& request, bo
 
 // -- nodes --------------------------------------------------------------------------------------------------------
 
+bool client_core::is_usable(node_id node) const {
+  return nodes_.contains(node) && !avoided_.contains(node);
+}
+
 /// Rotates through the reachable nodes. Requires at least one.
 node_id client_core::next_node() {
   auto next = nodes_.upper_bound(last_node_);
@@ -210,11 +253,11 @@ node_id client_core::next_node() {
   return last_node_;
 }
 
-/// Rotates through the nodes that host the partition, or through all nodes if none of these is reachable.
+/// Rotates through the nodes that host the partition, or through all nodes if none of these is usable.
 node_id client_core::next_host(partition_id partition) {
   const auto* known = map_ ? map_->find(partition) : nullptr;
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (auto node = next_node(); known == nullptr || known->placement.hosts(node))
+    if (auto node = next_node(); is_usable(node) && (known == nullptr || known->placement.hosts(node)))
       return node;
   return next_node();
 }
@@ -272,12 +315,12 @@ bool client_core::send(partition_id id, partition_queue& queue, request_number n
   if (!node)
     return false;
   if (is_new)
-    request.session = sessions_.assign(id, now_);
+    request.session = sessions_.assign(id, clock());
   request.node = *node;
   request.sent = now_;
   ++request.attempt;
   ++queue.in_flight;
-  sends_.push_back({number, request.attempt, request.node, id, request.session});
+  sends_.push_back({number, request.attempt, request.node, id, request.session, queue.forwards});
   return true;
 }
 
@@ -300,10 +343,6 @@ void client_core::end_attempt(request_number number, open_request& request) {
 }
 
 void client_core::succeeded(request_map::iterator at, node_id node) {
-  auto& request = at->second;
-  if (request.what.is_write)
-    sessions_.applied(request.session, request.partition.value_or(partition_id{}), now_);
-  request.session = {};
   end(at, status::success, {}, node);
 }
 
@@ -325,7 +364,7 @@ void client_core::failed(request_number number, open_request& request, node_id n
   if (what == remedy::look_at_map) {
     // The write was not applied. If it kept its number, it would block its session while its key moves.
     if (request.session.client && !request.is_unknown)
-      sessions_.given_up(std::exchange(request.session, {}));
+      sessions_.ended(std::exchange(request.session, {}));
     request.partition.reset();
     unrouted_.insert(number);
     wants_map_ = true;
@@ -352,7 +391,7 @@ void client_core::not_leading(partition_queue& queue, node_id node, node_id hint
     forget_leader(queue, node);
     return back_off(queue);
   }
-  auto is_told = hint && hint != node && nodes_.contains(hint);
+  auto is_told = hint && hint != node && is_usable(hint);
   forget_leader(queue, is_told ? hint : node_id{});
   if (is_told && queue.failures == 0)
     ++queue.failures; // no pause for the first hint only, because two nodes may name each other
@@ -382,12 +421,15 @@ void client_core::back_off(partition_queue& queue) {
   ++queue.failures;
 }
 
-/// A write that was sent once and refused was not applied, so it can use another session.
+/// If all attempts were refused, the write was not applied, so it can use another session.
 void client_core::expired(request_map::iterator at) {
   auto& request = at->second;
-  sessions_.expired(std::exchange(request.session, {}));
-  if (request.attempt == 1)
+  sessions_.expired(std::exchange(request.session, {}), request.trouble.first_sequence, clock());
+  if (!request.is_unknown) {
+    if (request.attempt > 1)
+      back_off(queues_[*request.partition]);
     return enqueue(at->first, request, true);
+  }
   auto reason = request.trouble.reason.empty()
                   ? "the session has expired, so it is unknown whether the write was applied"
                   : request.trouble.reason;
@@ -398,7 +440,7 @@ void client_core::end(request_map::iterator at, status code, std::string reason,
   auto& request = at->second;
   end_attempt(at->first, request);
   if (request.session.client)
-    sessions_.given_up(request.session);
+    sessions_.ended(request.session);
   ends_.push_back(
     {at->first, request.partition.value_or(partition_id{}), node, code, std::move(reason), request.attempt});
   deadlines_.erase({request.deadline, at->first});

@@ -13,7 +13,8 @@
 ///  - The node is busy (`proposal_queue_full`, `follower_wal_saturated`, …): repeat after a pause.
 ///  - The outcome is unknown (`proposal_timeout`, `replication_failed`, `storage_failed`, a lost node): repeat at the
 ///    next node.
-///  - `session_expired`: use a new session if the request was sent only once. Otherwise the request fails.
+///  - The node names a leader without a connection, or one that was silent: ask another node to forward the requests.
+///  - `session_expired`: use a new session if no earlier attempt may have been applied. Otherwise the request fails.
 ///  - The request is invalid (`invalid_argument`, `payload_too_large`, `unauthorized`): it fails.
 #pragma once
 
@@ -45,6 +46,9 @@ struct client_core_options {
   duration backoff_max = std::chrono::milliseconds{500}; ///< Maximum pause of a partition.
   duration map_backoff_max = std::chrono::milliseconds{100}; ///< Maximum pause between two requests for the map.
   duration attempt_timeout = std::chrono::seconds{5};        ///< Time after which a node counts as silent.
+  std::size_t bytes_per_second_min = std::size_t{128} << 10; ///< Rate at which a request's size adds to that time.
+  duration avoid_time = std::chrono::minutes{1};             ///< Time in which requests go around a silent node.
+  std::uint64_t clock_offset = 0; ///< Microseconds from 1970 to the time 0 of `tick`, modulo 2^64.
   /// Returns the name of a node for errors.
   std::function<std::string(node_id)> name_of = [](node_id id) { return "node " + to_string(id); };
 };
@@ -65,6 +69,7 @@ struct client_send {
   node_id node;
   partition_id partition;
   session_number session; ///< For writes.
+  bool forwards = false;  ///< True if the node should pass the request on to the leader.
 
   friend bool operator==(const client_send&, const client_send&) = default;
 };
@@ -74,6 +79,7 @@ struct node_verdict {
   status code = status::errored;
   node_id leader;     ///< Leader that the node knows. 0: unknown.
   std::string reason; ///< Explanation for the user.
+  std::uint64_t first_sequence = 0; ///< As in `propose_result`.
 };
 
 /// Result of a request.
@@ -123,6 +129,9 @@ public:
     return std::exchange(ends_, {});
   }
 
+  /// Returns the requests that close the sessions, for the end of the client.
+  std::vector<client_send> closings();
+
   /// True if no request is open.
   [[nodiscard]] bool is_idle() const noexcept {
     return requests_.empty();
@@ -142,6 +151,8 @@ private:
     std::uint64_t attempt = 0;
     node_id node; ///< Node of the running attempt. 0: none.
     time_point sent{};
+    node_id silent;          ///< Last node that has not answered in time. 0: none.
+    unsigned silences = 0;   ///< Number of attempts without an answer in time.
     bool is_unknown = false; ///< True if an earlier attempt may have been applied.
     node_verdict trouble;    ///< Last failure. `success`: none.
   };
@@ -149,6 +160,7 @@ private:
   struct partition_queue {
     node_id leader;            ///< 0: unknown.
     bool is_confirmed = false; ///< True if the leader has carried out a request.
+    bool forwards = false;     ///< True if the last answer has named a leader that the client cannot use.
     request_number probe;      ///< The only request at an unconfirmed leader. 0: none.
     std::size_t in_flight = 0;
     std::deque<request_number> again; ///< Reads, and writes with a number.
@@ -163,6 +175,9 @@ private:
   void route_again();
   void enqueue(request_number number, const open_request& request, bool in_front);
   std::optional<node_id> target(partition_queue& queue, request_number number, const open_request& request);
+  [[nodiscard]] bool is_usable(node_id node) const;
+  [[nodiscard]] duration patience_for(const open_request& request) const;
+  [[nodiscard]] std::uint64_t clock() const noexcept;
   node_id next_node();
   node_id next_host(partition_id partition);
   node_id next_local_host(partition_id partition);
@@ -188,6 +203,7 @@ private:
   client_sessions sessions_;
   time_point now_{};
   std::map<node_id, bool> nodes_; ///< Reachable nodes. True: runs in this process.
+  std::map<node_id, time_point> avoided_; ///< Nodes that were silent, with the end of their `avoid_time`.
   node_id last_node_;             ///< Last node in the rotation.
   node_id map_node_;              ///< Node that was last asked for the map.
   std::shared_ptr<const partition_map> map_;

@@ -1,5 +1,9 @@
 #include "actors/client/client_sessions.hpp"
 
+#include <algorithm>
+
+#include "actors/common/dated_sequence.hpp"
+
 namespace kommander {
 
 client_sessions::client_sessions(client_sessions_options options) : options_{options}, random_{options.seed} {
@@ -11,63 +15,44 @@ bool client_sessions::has_room(partition_id partition) const {
   if (found == current_.end())
     return true;
   const auto& own = sessions_.at(found->second);
-  return own.open.empty() || (own.is_known && own.last + 1 - *own.open.begin() < options_.window_max);
+  return own.open.empty() || own.last + 1 - *own.open.begin() < options_.window_max;
 }
 
-bool client_sessions::is_known(partition_id partition) const {
-  auto found = current_.find(partition);
-  return found != current_.end() && sessions_.at(found->second).is_known;
-}
-
-session_number client_sessions::assign(partition_id partition, time_point now) {
-  if (auto found = current_.find(partition); found != current_.end()) {
-    const auto& own = sessions_.at(found->second);
-    if (own.open.empty() && now - own.used > options_.idle_max)
-      retire(found->second);
-  }
+session_number client_sessions::assign(partition_id partition, std::uint64_t clock) {
   auto& id = current_[partition];
   if (!id) {
     id = next_id();
     sessions_[id].partition = partition;
   }
   auto& own = sessions_.at(id);
-  own.used = now;
-  own.open.insert(++own.last);
+  ++own.last;
+  if (own.open.empty())
+    own.last = std::max({own.last, clock + corrections_[partition], dated_sequence_min});
+  own.open.insert(own.last);
   return {id, own.last};
 }
 
-void client_sessions::applied(const session_number& write, partition_id partition, time_point now) {
-  auto found = sessions_.find(write.client);
-  if (found == sessions_.end())
-    return;
-  found->second.used = now;
-  if (write.sequence == 1 && found->second.partition != partition)
-    return expired(write);
-  found->second.is_known = true;
-  unanswered_.erase(partition);
-  close(write);
-}
-
-void client_sessions::given_up(const session_number& write) {
-  auto found = sessions_.find(write.client);
-  if (found != sessions_.end() && !found->second.is_known
-      && ++unanswered_[found->second.partition] <= options_.unanswered_max)
-    retire(write.client);
-  close(write);
-}
-
-void client_sessions::expired(const session_number& write) {
+void client_sessions::expired(const session_number& write, std::uint64_t first_sequence, std::uint64_t clock) {
+  if (auto found = sessions_.find(write.client); found != sessions_.end() && first_sequence != 0)
+    corrections_[found->second.partition] = first_sequence - clock;
   retire(write.client);
-  close(write);
+  ended(write);
 }
 
 void client_sessions::forget(partition_id partition) {
-  unanswered_.erase(partition);
+  corrections_.erase(partition);
   if (auto found = current_.find(partition); found != current_.end())
     retire(found->second);
 }
 
-void client_sessions::close(const session_number& write) {
+std::map<partition_id, session_number> client_sessions::closing_numbers() const {
+  std::map<partition_id, session_number> result;
+  for (const auto& [partition, id] : current_)
+    result[partition] = {id, sessions_.at(id).last + 1};
+  return result;
+}
+
+void client_sessions::ended(const session_number& write) {
   auto found = sessions_.find(write.client);
   if (found == sessions_.end())
     return;

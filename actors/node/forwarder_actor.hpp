@@ -2,8 +2,8 @@
 ///
 /// If an answer is lost, the actor repeats the request, unless that could apply an entry twice. Queries, decisions and
 /// checkpoints can always be repeated, and so can proposals in a client session. The node therefore numbers proposals
-/// without a session in sessions of its own (actors/client/client_sessions.hpp). It does not number batches, nor proposals
-/// that arrive while it opens a session. If their answer is lost, the outcome is unknown.
+/// without a session in sessions of its own (actors/client/client_sessions.hpp). It does not number batches. If
+/// their answer is lost, the outcome is unknown.
 ///
 /// A request with only a key follows the key to its next partition, unless an earlier attempt may have been applied.
 /// Sessions do not always move with their keys, so the next partition might apply it again.
@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "actors/common/node_budget.hpp"
+#include "actors/common/node_clock.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/coordinator/node_caller_actor.hpp"
 #include "actors/partition/partition_routes.hpp"
@@ -33,6 +34,7 @@ struct forwarder_parts {
   std::shared_ptr<const node_directory> links;
   std::shared_ptr<const partition_routes> routes; ///< Partitions of this node.
   std::shared_ptr<node_budget> budget;            ///< Budget of the node for unanswered proposals.
+  std::shared_ptr<const node_clock> clock;
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
   std::chrono::milliseconds timeout{10'500};       ///< For requests without a timeout of their own.
   std::chrono::milliseconds attempt_timeout{4000}; ///< Time after which an attempt without an answer is repeated.

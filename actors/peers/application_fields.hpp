@@ -69,7 +69,7 @@ void fields(Codec& codec, query& request) {
 template <class Codec>
 void fields(Codec& codec, propose_result& answer) {
   status_code(codec, answer.code);
-  codec(answer.ticket, answer.index, answer.leader.id, answer.reason);
+  codec(answer.ticket, answer.index, answer.leader.id, answer.reason, answer.first_sequence);
 }
 
 template <class Codec>

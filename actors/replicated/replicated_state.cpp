@@ -11,18 +11,25 @@ namespace kommander {
 namespace {
 
 /// Returns the answer to a request that is not applied.
-entry_outcome refusal(const entry& x, const session_table::answer& known) {
+entry_outcome refusal(const entry& x, const session_table::answer& known, std::uint64_t first_sequence) {
+  auto remedy = "begin a new session with the time in microseconds since 1970, now " + std::to_string(first_sequence);
   switch (known.what) {
     case session_table::knowledge::done: return {status::success, known.first.ticket, known.first.index, {}};
     case session_table::knowledge::no_room:
-      return {status::proposal_queue_full, {}, {}, "there are too many client sessions; some must expire first"};
+      return {status::proposal_queue_full,
+              {},
+              {},
+              "the partition has " + std::to_string(counted_sessions_max)
+                + " sessions that began with sequence 1, the maximum; each ends an hour after its last request. Wait, or "
+                + remedy};
     default:
       return {status::session_expired,
               {},
               {},
               "nothing is known of request " + std::to_string(x.origin.sequence) + " of client "
-                + to_string(x.origin.client) + ": a session begins with request 1, and remembers the last "
-                + std::to_string(session_table::results_max)};
+                + to_string(x.origin.client) + ": an open session remembers the last "
+                + std::to_string(session_table::results_max) + "; " + remedy,
+              first_sequence};
   }
 }
 
@@ -43,7 +50,7 @@ replicated_state::effect replicated_state::commit(entry x) {
   milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
   auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;
   auto is_fresh = !known || known->what == session_table::knowledge::fresh;
-  auto result = is_fresh ? commit_kind(std::move(x)) : effect{std::nullopt, refusal(x, *known)};
+  auto result = is_fresh ? commit_kind(std::move(x)) : effect{{}, refusal(x, *known, sessions_.first_sequence(milliseconds_))};
   if (result.deliver)
     last_delivered_ = index_;
   return result;
@@ -56,6 +63,10 @@ replicated_state::effect replicated_state::commit_kind(entry&& x) {
     case entry_kind::decision: return commit_decision(x);
     case entry_kind::checkpoint: checkpoint_ = x.index; return {};
     case entry_kind::control: return commit_control(std::move(x));
+    case entry_kind::noop:
+      if (x.type == close_session_type)
+        sessions_.close(x.origin.client);
+      return {};
     default: return {};
   }
 }
@@ -88,6 +99,8 @@ replicated_state::effect replicated_state::commit_ownership(entry&& x, const own
   if (!found.is_new)
     return {};
   take_over(found.library);
+  if (change.step == ownership_step::activate && change.without_data)
+    sessions_.distrust_earlier(milliseconds_);
   auto has_moved = change.step == ownership_step::release;
   auto is_forgotten = has_moved || change.step == ownership_step::discard;
   if (has_moved)
@@ -106,7 +119,7 @@ void replicated_state::begin_restored_log(log_index index) noexcept {
 
 bytes replicated_state::encode_moving(const moving_state& what) const {
   std::string result;
-  byte_writer{result}.formatted(sessions_, tickets_.moving(what));
+  byte_writer{result}.formatted(sessions_.for_move(), tickets_.moving(what));
   return bytes{std::move(result)};
 }
 

@@ -25,15 +25,18 @@ struct entry_outcome {
   hlc_timestamp ticket;
   log_index index;
   std::string reason; ///< Explanation for the user; empty on success.
+  std::uint64_t first_sequence = 0; ///< As in `propose_result`.
 };
 
 class replicated_state {
 public:
   /// State at `index` without any earlier decision, for an empty log or a log that began with an application's
   /// snapshot. `birth`: the partition at its creation. Id 0: partition 0.
-  explicit replicated_state(log_index index = {}, const partition_info& birth = {}) noexcept
+  explicit replicated_state(log_index index = {}, const partition_info& birth = {},
+                            const session_table::limits& sessions = {}) noexcept
     : index_{index},
       is_system_{!birth.id},
+      sessions_{sessions},
       ownership_{birth} {}
 
   struct effect {

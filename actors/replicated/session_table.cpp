@@ -8,61 +8,168 @@ namespace kommander {
 
 namespace {
 
-bool is_expired(std::uint64_t seen, std::uint64_t milliseconds) {
-  return milliseconds > seen && milliseconds - seen > session_table::expiry_milliseconds;
-}
+/// Maximum sessions with results in a move. With 64 results each, they take less than 2 MiB.
+constexpr std::size_t moved_with_results_max = 1024;
 
 } // namespace
 
+// -- requests -------------------------------------------------------------------------------------------------------
+
+/// Returns null if the session is unknown or has expired. A dated one is valid until it raises the floor.
+const session_table::session* session_table::find(client_id client, std::uint64_t milliseconds) const {
+  auto found = sessions_.find(client);
+  auto is_valid =
+    found != sessions_.end() && (found->second.is_dated() || !found->second.is_idle_too_long(milliseconds));
+  return is_valid ? &found->second : nullptr;
+}
+
 session_table::answer session_table::look_up(const entry_origin& x, std::uint64_t milliseconds) const {
-  auto found = sessions_.find(x.client);
-  if (found == sessions_.end() || is_expired(found->second.seen, milliseconds)) {
-    if (x.sequence != 1)
-      return {knowledge::expired, {}}; // an expired session may have applied it
-    auto expired = [=](const auto& y) { return is_expired(y.second.seen, milliseconds); };
-    if (sessions_.size() < sessions_max || std::ranges::any_of(sessions_, expired))
-      return {};
-    return {knowledge::no_room, {}};
-  }
-  const auto& known = found->second;
-  if (auto done = known.results.find(x.sequence); done != known.results.end())
+  const auto* known = find(x.client, milliseconds);
+  if (known == nullptr)
+    return {admission(x.sequence, milliseconds), {}};
+  if (auto done = known->results.find(x.sequence); done != known->results.end())
     return {knowledge::done, done->second};
-  return {x.sequence <= known.forgotten ? knowledge::expired : knowledge::fresh, {}};
+  // Without room for its result, only the first entry of the proposal would be applied.
+  auto is_too_old = x.sequence <= known->forgotten
+                    || (known->results.size() == results_max && x.sequence < known->results.begin()->first);
+  auto fits = (x.sequence >= dated_sequence_min) == known->is_dated() && x.sequence <= sequence_max(milliseconds);
+  return {fits && !is_too_old ? knowledge::fresh : knowledge::expired, {}};
+}
+
+/// Decides on a request of an unknown session.
+session_table::knowledge session_table::admission(std::uint64_t sequence, std::uint64_t milliseconds) const {
+  if (sequence >= dated_sequence_min)
+    return sequence > floor_ && sequence <= sequence_max(milliseconds) ? knowledge::fresh : knowledge::expired;
+  if (sequence != 1)
+    return knowledge::expired; // an expired session may have applied it
+  return counted(milliseconds) < limits_.counted ? knowledge::fresh : knowledge::no_room;
 }
 
 session_table::answer session_table::commit(const entry& x, std::uint64_t milliseconds) {
+  const auto& [client, sequence] = x.origin;
   auto known = look_up(x.origin, milliseconds);
   auto goes_on = known.what == knowledge::done && known.first.ticket == x.time;
   if (known.what != knowledge::fresh && !goes_on) {
     if (known.what == knowledge::done)
-      sessions_[x.origin.client].seen = milliseconds;
+      sessions_[client].seen = milliseconds;
     return known;
   }
-  if (x.origin.sequence == 1 && !goes_on)
-    drop_expired(milliseconds);
-  auto& mine = sessions_[x.origin.client];
+  if (find(client, milliseconds) == nullptr) {
+    auto floor = sequence >= dated_sequence_min ? floor_ : 0;
+    remove_if([=](client_id, const session& each) { return each.is_idle_too_long(milliseconds); });
+    sessions_[client].forgotten = floor; // the session may have been here before
+  }
+  auto& mine = sessions_[client];
+  auto needs_room = mine.results.empty();
   mine.seen = milliseconds;
-  if (mine.results.size() == results_max && x.origin.sequence > mine.results.begin()->first && !goes_on)
+  mine.last = std::max(mine.last, sequence);
+  top_ = std::max(top_, sequence);
+  if (mine.results.size() == results_max && !goes_on)
     mine.forget_oldest(); // first, so that the array does not grow
-  mine.results[x.origin.sequence] = {x.time, x.index};
-  if (mine.results.size() > results_max)
-    mine.forget_oldest();
+  mine.results[sequence] = {x.time, x.index};
+  if (needs_room) // only then, so other requests have no cost
+    make_room(limits_.with_results, client);
   return {};
 }
+
+void session_table::close(client_id client) {
+  if (auto found = sessions_.find(client); found != sessions_.end())
+    found->second.forget_all();
+}
+
+std::uint64_t session_table::first_sequence(std::uint64_t milliseconds) const noexcept {
+  return std::max({top_ + 1, milliseconds * 1000, dated_sequence_min});
+}
+
+std::uint64_t session_table::sequence_max(std::uint64_t milliseconds) const noexcept {
+  return first_sequence(milliseconds) + leap_max;
+}
+
+std::size_t session_table::size() const noexcept {
+  return static_cast<std::size_t>(
+    std::ranges::count_if(sessions_, [](const auto& each) { return !each.second.results.empty(); }));
+}
+
+std::size_t session_table::counted(std::uint64_t milliseconds) const noexcept {
+  auto counts = [=](const auto& each) {
+    return !each.second.is_dated() && !each.second.is_idle_too_long(milliseconds);
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(sessions_, counts));
+}
+
+// -- making room ----------------------------------------------------------------------------------------------------
 
 void session_table::session::forget_oldest() {
   forgotten = std::max(forgotten, results.begin()->first);
   results.erase(results.begin());
 }
 
-/// Called only when a session begins, so other requests have no cost.
-void session_table::drop_expired(std::uint64_t milliseconds) {
-  sessions_.erase_if([=](const auto& x) { return is_expired(x.second.seen, milliseconds); });
+void session_table::session::forget_all() {
+  forgotten = std::max(forgotten, last);
+  results = {};
+}
+
+/// This is the only way in which a session leaves the table.
+template <class Condition>
+void session_table::remove_if(Condition is_removed) {
+  for (const auto& [client, each] : sessions_)
+    if (each.is_dated() && is_removed(client, each))
+      floor_ = std::max(floor_, each.last);
+  sessions_.erase_if([&](const auto& each) { return is_removed(each.first, each.second); });
+}
+
+/// Returns the sessions that count, except for `spared` and the newest ones, `kept` in all. Ascending.
+template <class Condition>
+std::vector<client_id> session_table::oldest(Condition counts, std::size_t kept, client_id spared) const {
+  if (sessions_.size() <= kept)
+    return {};
+  std::vector<std::pair<std::uint64_t, client_id>> ages;
+  for (const auto& [client, each] : sessions_)
+    if (counts(each))
+      ages.emplace_back(client == spared ? UINT64_MAX : each.seen, client);
+  auto end = ages.end() - static_cast<std::ptrdiff_t>(std::min(kept, ages.size()));
+  std::partial_sort(ages.begin(), end, ages.end());
+  std::vector<client_id> chosen;
+  for (auto next = ages.begin(); next != end; ++next)
+    chosen.push_back(next->second);
+  std::ranges::sort(chosen);
+  return chosen;
+}
+
+void session_table::make_room(std::size_t with_results, client_id spared) {
+  auto removed = oldest([](const session& each) { return each.is_dated(); }, limits_.dated, spared);
+  if (!removed.empty())
+    remove_if([&](client_id client, const session&) { return std::ranges::binary_search(removed, client); });
+  for (auto client : oldest([](const session& each) { return !each.results.empty(); }, with_results, spared))
+    close(client);
 }
 
 // -- sessions that come from another partition ----------------------------------------------------------------------
 
-void session_table::add(const session_table& other) {
+session_table session_table::for_move() const {
+  auto chosen = *this;
+  chosen.make_room(moved_with_results_max, {});
+  return chosen;
+}
+
+void session_table::distrust_earlier(std::uint64_t milliseconds) {
+  refuse_up_to(sequence_max(milliseconds), session_table{});
+}
+
+/// Applies the floor of another partition, which may have removed any dated session that it does not have.
+void session_table::refuse_up_to(std::uint64_t floor, const session_table& except) {
+  for (auto& [client, each] : sessions_)
+    if (each.is_dated() && !except.sessions_.contains(client))
+      each.forgotten = std::max(each.forgotten, floor);
+  floor_ = std::max(floor_, floor);
+  top_ = std::max(top_, floor);
+}
+
+void session_table::add(session_table other) {
+  auto their_floor = other.floor_;
+  other.refuse_up_to(floor_, *this);
+  refuse_up_to(their_floor, other);
+  top_ = std::max(top_, other.top_);
   sorted_map<client_id, session> all; // filled in ascending order, because an insertion in the middle is slow
   auto own = sessions_.begin();
   auto take_own_up_to = [&](client_id last) {
@@ -76,10 +183,12 @@ void session_table::add(const session_table& other) {
   }
   take_own_up_to(client_id{UINT64_MAX});
   sessions_ = std::move(all);
+  make_room(limits_.with_results, {});
 }
 
 void session_table::unite(session& mine, const session& theirs) {
   mine.seen = std::max(mine.seen, theirs.seen);
+  mine.last = std::max(mine.last, theirs.last);
   mine.forgotten = std::max(mine.forgotten, theirs.forgotten);
   for (const auto& [sequence, x] : theirs.results)
     if (auto [i, is_new] = mine.results.try_emplace(sequence, x); !is_new && i->second.ticket != x.ticket)

@@ -93,7 +93,8 @@ client_read_result answer_to(const client_read&);
 client_query_result answer_to(const client_query&);
 
 /// The client answers `get_partition_map` with its own copy, which may be old. Version 0: no map yet. Every other
-/// request ends within its timeout. An exit message ends the client, which then answers all open requests.
+/// request ends within its timeout. An exit message ends the client, which then answers all open requests, and
+/// closes its sessions without waiting for the result.
 ///
 /// The message `client_node` adds a node, or replaces the access to a known one, for example to a restarted node of
 /// this process.

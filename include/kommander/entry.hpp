@@ -35,7 +35,7 @@ constexpr bool is_valid(entry_kind x) noexcept {
 /// Client session and request number of an entry, which identify a retry. Client 0: no session.
 struct entry_origin {
   client_id client;           ///< Id of the client's session.
-  std::uint64_t sequence = 0; ///< Number of the proposal in the session, from 1.
+  std::uint64_t sequence = 0; ///< Number of the proposal in the session, at least 1.
 
   friend bool operator==(const entry_origin&, const entry_origin&) = default;
 };
@@ -182,6 +182,8 @@ struct hard_state {
   node_id voted_for;      ///< Node that received the vote in this term. 0: no vote.
   /// True if the log may lack acknowledged entries. The replica does not vote until it has caught up.
   bool incomplete = false;
+  /// True if the log has moved or has lost its end, so that this record may be old. The replica first asks the other voters.
+  bool unconfirmed = false;
 
   friend bool operator==(const hard_state&, const hard_state&) = default;
 };

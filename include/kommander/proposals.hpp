@@ -51,10 +51,13 @@ public:
 /// The state machine may still refuse single ones.
 ///
 /// With `client` and `sequence`, a proposal may be repeated at any leader. It is applied once, and every success
-/// returns the position of the first attempt. A session begins with sequence 1, and each new proposal has the next
-/// number. The session ends when the client proposes nothing for an hour of log time. The log remembers the last 64
-/// answers. If the answer is no longer known, the result is `session_expired`. If a client may repeat its first request
-/// after more than an hour, that request must be safe to apply twice.
+/// returns the position of the first attempt. Each new proposal has a higher `sequence`. The log remembers the last 64
+/// answers. If the answer is no longer known, the result is `session_expired`. The first number selects the kind of
+/// the session (include/reference/sessions.md):
+///  - The present time in microseconds since 1970: a *dated* session. A partition takes any number of them, and never
+///    applies a request twice. A wrong clock only causes `session_expired`, with a good number in `first_sequence`.
+///  - 1: a *counted* session. It ends when the client proposes nothing for an hour of log time. A repetition of request
+///    1 after that hour is applied again. Beyond `counted_sessions_max`, new ones get `proposal_queue_full`.
 ///
 /// A pair of `client` and `sequence` names one proposal in the whole cluster, because sessions move with their keys. So
 /// use another `client` in each partition, and continue the numbers after a split or merge.
@@ -68,7 +71,7 @@ struct propose {
   generation expected_generation = {};        ///< If set: `partition_moved` unless it is the current one.
   std::uint32_t key_hash = any_key;           ///< `route_key` of the key that the entries change.
   client_id client = {};                      ///< Id of the client's session. 0: a retry may be applied twice.
-  std::uint64_t sequence = 0;                 ///< Number of the proposal in the session, from 1.
+  std::uint64_t sequence = 0;                 ///< Number of the proposal in the session, at least 1.
   std::chrono::milliseconds decide_within{0}; ///< Manual proposal: time until its rollback without a decision. 0: none.
   bool forward = true;                        ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
@@ -80,7 +83,23 @@ struct propose_result {
   log_index index;               ///< Index of the last entry. 0: not appended.
   node_info leader;              ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user. With `success`: empty, or why the state machine refused the entry.
+  std::uint64_t first_sequence = 0; ///< With `session_expired`: number with which a new dated session can begin.
 };
+
+/// Maximum number of counted sessions that a partition has seen within an hour.
+inline constexpr std::size_t counted_sessions_max = 16'384;
+
+/// Maximum size of a proposal with any settings, in bytes. Each node can therefore receive each entry.
+inline constexpr std::size_t proposal_bytes_max = std::size_t{64} << 20;
+
+/// Type of the proposal from `close_session`.
+inline constexpr std::string_view close_session_type = "kommander.close_session";
+
+/// Returns the proposal that closes a session: the partition drops its answers, and its earlier requests get
+/// `session_expired`. `sequence`: the next unused number. No state machine receives the proposal.
+inline propose close_session(partition_id partition, client_id client, std::uint64_t sequence) {
+  return {partition, std::string{close_session_type}, {}, true, {}, any_key, client, sequence};
+}
 
 /// Entry of a `propose_batch`. Each is a separate proposal, with the fields of `propose`.
 struct batch_entry {
@@ -130,6 +149,9 @@ struct rollback_proposal {
 
 /// Declares that the application no longer needs earlier entries. Every node may compact them, and delivery after a
 /// restart begins after the checkpoint. `active_proposal`: earlier proposals are not committed yet.
+///
+/// A state machine that reports its durable index needs no checkpoint: that index alone decides. A client process needs
+/// the right of administration.
 struct checkpoint {
   partition_id partition;
   bool forward = true;                  ///< False: only this node may answer.
@@ -167,7 +189,11 @@ struct query_result {
   std::string reason; ///< Explanation for the user; empty on success.
 };
 
-/// Returns the manual proposals without a decision, as applied on this node.
+/// Maximum number of tickets in one answer.
+inline constexpr std::size_t listed_tickets_max = 16'384;
+
+/// Returns the manual proposals without a decision, as applied on this node. Of more than `listed_tickets_max`, the
+/// answer has the oldest ones, and `reason` names the total.
 struct get_pending_tickets {
   partition_id partition;
 };

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -68,6 +69,18 @@ using message_sink = std::function<void(node_id from, std::vector<raft_message>&
 /// unknown nodes, it is called at most a few times per second.
 using introduction_sink = std::function<void(const node_info& peer)>;
 
+/// Start of a peer, as the card of its last connection has shown it.
+struct known_start {
+  std::uint64_t number = 0;   ///< Number of the start, from 1.
+  std::uint64_t value = 0;    ///< Random number of the start.
+  std::uint64_t renewals = 0; ///< Number of renewals of its record.
+
+  friend bool operator==(const known_start&, const known_start&) = default;
+};
+
+/// Highest known start of each peer.
+using known_starts = std::map<node_id, known_start>;
+
 /// Identity that a node shows at the beginning of each connection, in addition to its name.
 struct node_card {
   node_id node;              ///< With the number of its disk. 0: the node has no such number.
@@ -78,6 +91,7 @@ struct node_card {
   /// For each of these starts, the number of times that the node has renewed the record of its start.
   std::vector<std::uint64_t> renewals = {};
   std::uint8_t format = 1; ///< Newest format of messages and records that the node's release reads.
+  known_starts known = {}; ///< Starts of the node's peers. A link shows the card again when one of them starts anew.
 
   friend bool operator==(const node_card&, const node_card&) = default;
 };
@@ -98,6 +112,9 @@ struct transport_context {
   /// Returns true if the node with this id and disk is a member. A member gets the link if a connected process that is
   /// no member has its name. Called by any thread. Optional.
   std::function<bool(node_id node)> is_member;
+  /// Returns true if the accepted process of this node must lose its connection, because a member knows another start of
+  /// its disk. Called by any thread. Optional.
+  std::function<bool(node_id node)> is_superseded;
   /// Returns the name of a node for messages to people, or its number. Called by any thread. Optional.
   std::function<std::string(node_id node)> name_of;
   /// Called with the reason when a peer refuses this node. Called by any thread; must not block. Optional.
@@ -106,7 +123,8 @@ struct transport_context {
   /// replaces it.
   std::chrono::milliseconds renewal_time_max{150'000};
   std::size_t frame_bytes_max = std::size_t{1} << 20;    ///< Maximum size of a frame's body.
-  std::size_t message_bytes_max = std::size_t{6} << 20;  ///< Maximum size of a message, over all its frames.
+  /// Maximum size of a message, over all its frames. It depends on no setting, so each node receives each entry.
+  std::size_t message_bytes_max = std::size_t{128} << 20;
   std::size_t link_window_bytes = std::size_t{16} << 20; ///< Maximum unacknowledged bytes per peer.
   std::size_t link_queue_bytes = std::size_t{32} << 20;  ///< Maximum bytes per peer that wait for the window.
   security_config security;                              ///< Proof that each connection must give.
@@ -117,6 +135,12 @@ struct transport_context {
   std::chrono::milliseconds handshake_timeout{3000};    ///< Maximum duration of the authentication.
   std::chrono::milliseconds reconnect_backoff_min{20};  ///< Minimum time between two attempts to connect.
   std::chrono::milliseconds reconnect_backoff_max{400}; ///< Maximum time between two attempts to connect.
+};
+
+/// Time in which a certificate is valid, in seconds from now.
+struct certificate_life {
+  std::int64_t begin = 0; ///< Negative for a certificate that is valid already.
+  std::int64_t end = 0;   ///< Negative: it has expired. Equal to `begin`: there is no certificate.
 };
 
 /// Sends messages between nodes. The thread that calls `spawn_raft` and the raft actor call its functions, never at the
@@ -139,6 +163,11 @@ public:
   /// no node of this cluster answers within a few seconds, if this node is already connected to it, or if the transport
   /// does not support the question, which is the default. May be called from any thread.
   virtual void identify(const endpoint& where, std::function<void(node_id)> told);
+
+  /// Returns the life of the certificate that this node shows, for the diagnosis. The default: it has none.
+  virtual certificate_life own_certificate() {
+    return {};
+  }
 };
 
 using transport_ptr = std::shared_ptr<transport>;

@@ -4,6 +4,15 @@
 
 #include "kommander/detail/encoding.hpp"
 
+namespace kommander {
+
+template <class Codec>
+void fields(Codec& codec, known_start& start) {
+  codec(start.number, start.value, start.renewals);
+}
+
+} // namespace kommander
+
 namespace kommander::net {
 
 template <class Codec>
@@ -15,6 +24,7 @@ void fields(Codec& codec, introduction& content) {
   codec.list(card.start_values);
   codec.list(card.renewals);
   codec(card.format);
+  codec.list(card.known);
   codec.require(!address.host.empty() && address.host.size() <= host_bytes_max && address.port != 0);
 }
 

@@ -50,12 +50,12 @@ void fields(Codec& codec, append_reply& reply) {
 template <class Codec>
 void fields(Codec& codec, heartbeat& beat) {
   codec.flags(beat.sleep, beat.snapshot_required);
-  codec(beat.commit, beat.round);
+  codec(beat.commit, beat.round, beat.unneeded);
 }
 
 template <class Codec>
 void fields(Codec& codec, heartbeat_reply& reply) {
-  codec.flags(reply.quiesced, reply.saturated, reply.quarantined, reply.machine_hangs);
+  codec.flags(reply.quiesced, reply.saturated, reply.quarantined, reply.machine_hangs, reply.disk_full);
   codec(reply.round);
 }
 
@@ -71,7 +71,7 @@ void fields(Codec& codec, catch_up_request& request) {
 
 template <class Codec>
 void fields(Codec& codec, catch_up_reply& reply) {
-  codec(reply.nonce, reply.leads, reply.last, reply.counted);
+  codec(reply.nonce, reply.leads, reply.last, reply.counted, reply.last_term);
 }
 
 template <class Codec>
@@ -99,7 +99,7 @@ void fields(Codec& codec, snapshot_reply& reply) {
 
 template <class Codec>
 void fields(Codec& codec, node_call& call) {
-  codec(call.id, call.body);
+  codec(call.id, call.body, call.target);
 }
 
 template <class Codec>

@@ -4,17 +4,29 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "kommander/transport.hpp"
 
 namespace kommander::net {
 
+/// Returns the parts of a card that peers must learn at once. Renewals of other nodes wait, because each would cause a card
+/// on each link of the cluster.
+inline std::vector<std::uint64_t> news_of(const node_card& card) {
+  auto news = card.renewals;
+  news.push_back(card.cluster);
+  for (const auto& [node, start] : card.known)
+    news.push_back(start.value);
+  return news;
+}
+
 class connected_peer {
 public:
   /// Takes the card of a new connection, or the card after a renewal of the start's record.
   void accepted(node_card card) {
+    if (card.node != card_.node || card.start != card_.start || card.renewals != card_.renewals)
+      contended_since_.reset();
     card_ = std::move(card);
-    contended_since_.reset();
   }
 
   /// Returns the id of the connected process, with the number of its disk.
@@ -24,6 +36,10 @@ public:
 
   [[nodiscard]] std::uint64_t start() const noexcept {
     return card_.start;
+  }
+
+  [[nodiscard]] const std::vector<std::uint64_t>& renewals() const noexcept {
+    return card_.renewals;
   }
 
   /// Returns the number of the namesake's start if both have the same disk, or copies of one. Otherwise 0.

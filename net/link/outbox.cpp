@@ -6,10 +6,12 @@ namespace kommander::net {
 
 void outbox::push(raft_message&& message) {
   auto weight = message.weight();
-  auto control = message.is_control();
+  // An append without entries names the entry before it. If it passed that entry, the follower would refuse it.
+  auto control = message.is_control() && !std::holds_alternative<append_request>(message.body);
   auto& bytes = control ? control_bytes_ : entry_bytes_;
   auto bytes_max = control ? limits_.control_bytes_max : limits_.queue_bytes_max;
-  if (weight >= limits_.message_bytes_max || bytes + weight > bytes_max) {
+  // The last message may exceed the queue's limit. Otherwise a large one would never find room.
+  if (weight >= limits_.message_bytes_max || bytes >= bytes_max || !repeats_.admit(message, weight)) {
     ++dropped_;
     return;
   }
@@ -17,7 +19,8 @@ void outbox::push(raft_message&& message) {
   (control ? control_ : entries_).push_back({++arrivals_, weight, std::move(message)});
 }
 
-std::optional<outgoing_body> outbox::next(bool entries, bool control) {
+std::optional<outgoing_body> outbox::next(bool entries, bool control, std::size_t body_bytes) {
+  body_bytes_ = std::min(body_bytes, limits_.frame_bytes_max);
   entries = entries && control;
   if (!rest_.empty() && (control_.empty() || !control))
     return entries ? std::optional{take_fragment()} : std::nullopt;
@@ -25,8 +28,10 @@ std::optional<outgoing_body> outbox::next(bool entries, bool control) {
   auto content = control ? gather(entries && rest_.empty()) : std::string{};
   if (content.empty())
     return std::nullopt;
-  if (content.size() <= limits_.frame_bytes_max)
+  if (content.size() <= (entries && rest_.empty() ? body_bytes_ : limits_.frame_bytes_max)) {
+    taken_bytes_ += content.size();
     return outgoing_body{std::move(content), 0, 0};
+  }
   rest_ = std::move(content);
   rest_offset_ = 0;
   return take_fragment();
@@ -38,6 +43,7 @@ void outbox::clear() {
   control_.clear();
   entry_bytes_ = 0;
   control_bytes_ = 0;
+  repeats_ = {};
   rest_ = {};
   rest_offset_ = 0;
 }
@@ -48,21 +54,22 @@ ring_queue<outbox::waiting>* outbox::pick(bool entries) {
     return control_.empty() ? nullptr : &control_;
   if (control_.empty())
     return &entries_;
-  auto crowded = entry_bytes_ + control_bytes_ > limits_.frame_bytes_max;
+  auto crowded = entry_bytes_ + control_bytes_ > body_bytes_;
   return crowded || control_.front().arrival < entries_.front().arrival ? &control_ : &entries_;
 }
 
 /// Encodes as many messages as fit into one body. A message that is too large for a body is encoded alone.
 std::string outbox::gather(bool entries) {
   std::string body;
-  body.reserve(std::min(limits_.frame_bytes_max, control_bytes_ + (entries ? entry_bytes_ : 0) + 1));
+  body.reserve(std::min(body_bytes_, control_bytes_ + (entries ? entry_bytes_ : 0) + 1));
   std::size_t count = 0;
   while (auto* queue = pick(entries)) {
     auto& oldest = queue->front();
-    if (!body.empty() && (body.size() + oldest.weight > limits_.frame_bytes_max || count == messages_per_body_max))
+    if (!body.empty() && (body.size() + oldest.weight > body_bytes_ || count == messages_per_body_max))
       break;
     ++count;
     encode_message(body, oldest.message, format_);
+    repeats_.leaves(oldest.message, oldest.weight, taken_bytes_ + body.size());
     (queue == &control_ ? control_bytes_ : entry_bytes_) -= oldest.weight;
     queue->pop_front();
   }
@@ -70,7 +77,8 @@ std::string outbox::gather(bool entries) {
 }
 
 outgoing_body outbox::take_fragment() {
-  auto n = std::min(limits_.frame_bytes_max, rest_.size() - rest_offset_);
+  auto n = std::min(body_bytes_, rest_.size() - rest_offset_);
+  taken_bytes_ += n;
   outgoing_body part{rest_.substr(rest_offset_, n), rest_offset_, rest_.size()};
   rest_offset_ += n;
   if (rest_offset_ == rest_.size()) {

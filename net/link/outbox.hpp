@@ -9,14 +9,15 @@
 #include "actors/common/ring_queue.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
+#include "net/link/repeat_filter.hpp"
 
 namespace kommander::net {
 
 struct outbox_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;   ///< Maximum size of a body.
   std::size_t message_bytes_max = std::size_t{6} << 20; ///< Larger messages are dropped.
-  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Maximum waiting bytes of messages with entries.
-  std::size_t control_bytes_max = std::size_t{4} << 20; ///< Maximum waiting bytes of control messages.
+  std::size_t queue_bytes_max = std::size_t{32} << 20;  ///< Waiting bytes of entries at which the queue is full.
+  std::size_t control_bytes_max = std::size_t{4} << 20; ///< The same for control messages.
 };
 
 /// Complete messages, or a part of a message that is larger than a frame.
@@ -39,12 +40,17 @@ public:
     format_ = format;
   }
 
-  /// Stores the message, or drops and counts it if the queue is full.
+  /// Stores the message, or drops and counts it if the queue is full, or if it repeats one that is on its way.
   void push(raft_message&& message);
 
   /// Returns the next body, if one may leave. Without `entries` it contains control messages only, without `control`
-  /// there is none.
-  std::optional<outgoing_body> next(bool entries, bool control);
+  /// there is none. Entries that exceed `body_bytes` leave in parts.
+  std::optional<outgoing_body> next(bool entries, bool control, std::size_t body_bytes = SIZE_MAX);
+
+  /// Call it a few times per second, with the bytes that have left and are not acknowledged.
+  void tick(std::uint64_t unacked) {
+    repeats_.tick(taken_bytes_ - std::min(unacked, taken_bytes_));
+  }
 
   /// Drops and counts all waiting messages, and a message that is partly sent.
   void clear();
@@ -74,6 +80,9 @@ private:
   outgoing_body take_fragment();
 
   outbox_limits limits_;
+  std::size_t body_bytes_ = 0;    ///< Limit of the present call of `next`.
+  std::uint64_t taken_bytes_ = 0; ///< Bytes of all bodies that have left.
+  repeat_filter repeats_;
   ring_queue<waiting> entries_;
   ring_queue<waiting> control_;
   std::size_t entry_bytes_ = 0;

@@ -11,6 +11,7 @@
 #include "net/codec/body_budget.hpp"
 #include "net/codec/frame.hpp"
 #include "net/link/outbox.hpp"
+#include "net/link/pace.hpp"
 
 namespace kommander::net {
 
@@ -61,13 +62,18 @@ public:
     return sent_bytes_ - confirmed_bytes_;
   }
 
+  /// Bytes of this epoch that the peer has acknowledged.
+  [[nodiscard]] std::uint64_t acked() const noexcept {
+    return confirmed_bytes_;
+  }
+
   /// Checks a frame of this protocol, cluster and pair of nodes, and appends its messages to `out`.
   frame_verdict take(const frame& received, std::vector<raft_message>& out);
 
   /// True if the received bytes must be acknowledged now, without waiting for another frame.
   [[nodiscard]] bool ack_is_urgent() const noexcept {
-    // The peer's window may be smaller than the window here, but hardly below an eighth.
-    return taken_bytes_ - told_bytes_ >= std::min<std::size_t>(limits_.window_bytes / 8, 256 * 1024);
+    // The peer's window may be the smallest one.
+    return taken_bytes_ - told_bytes_ >= std::min(limits_.window_bytes / 8, link_pace::step_bytes);
   }
 
   [[nodiscard]] bool ack_is_owed() const noexcept {

@@ -50,6 +50,14 @@ void log_lack_of_descriptors() {
       raise_descriptor_limit(0).now);
 }
 
+void log_full_port(std::size_t connections_max) {
+  thread_local log_limiter limiter;
+  if (limiter.admit() >= 0)
+    network_log()->warn("connections are closed at once: a port has {} of them, its connections_max. Let clients share "
+                        "connections, or spread them over the nodes",
+                        connections_max);
+}
+
 /// Minimum time between two checks of all connections that new connections cause.
 constexpr std::chrono::milliseconds sweep_interval{50};
 
@@ -125,6 +133,8 @@ bool doorman::new_connection() {
     log_lack_of_descriptors();
   if (is_too_much || accepted_.size() >= limits_->connections_max)
     make_room();
+  if (accepted_.size() >= limits_->connections_max)
+    log_full_port(limits_->connections_max);
   if (is_too_much || closed_ || detached() || accepted_.size() >= limits_->connections_max) {
     ++state_->counters.turned_away;
     ::close(socket);

@@ -124,6 +124,8 @@ void peer_link_impl::on_connected(const caf::strong_actor_ptr& remote, const std
 
 void peer_link_impl::come_up() {
   phase_ = phase::up;
+  pace_ = {};
+  pace_.sent(session_.unacked(), local_time(spoke_)); // the hello measures a round trip
   carrier_ = settings_.access.state->connections.find_node(remote_->node(), connection_.get());
   pause_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
@@ -278,13 +280,15 @@ void peer_link_impl::flush() {
   gathered_ = 0;
   if (phase_ != phase::up)
     return;
-  while (auto body = outbox_.next(session_.entries_may_leave(), session_.control_may_leave()))
+  auto t = local_time(now());
+  auto entries_may_leave = [&] { return session_.entries_may_leave() && session_.unacked() < pace_.window(t); };
+  while (auto body = outbox_.next(entries_may_leave(), session_.control_may_leave(), pace_.body_bytes(t)))
     send_frame(body->fragment_total == 0 ? frame_kind::data : frame_kind::fragment, std::move(*body));
 }
 
 void peer_link_impl::greet(frame_kind kind) {
   auto card = own_card();
-  shown_renewals_ = card.renewals;
+  shown_news_ = news_of(card);
   outgoing_body body;
   body.content = encode_introduction(settings_.context.self.address, card, settings_.context.node_name);
   send_frame(kind, std::move(body));
@@ -295,6 +299,7 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   ++counters_.frames_sent;
   counters_.sent_bytes += next.body.size();
   spoke_ = now();
+  pace_.sent(session_.acked() + session_.unacked(), local_time(spoke_));
   if (kind == frame_kind::hello) {
     hello_ = std::move(next);
     return send_hello();
@@ -354,13 +359,15 @@ void peer_link_impl::on_refusal(const std::string& why) {
   go_down("refused", true);
 }
 
-/// The peer has renewed the record of its start.
+/// The peer has renewed the record of its start, or knows a new start of another node.
 void peer_link_impl::on_new_card(const frame& received) {
+  auto before = peer_.renewals();
   if (std::string why; !is_accepted(received, why)) {
     report_refusal(refusal_of(received, why));
     return go_down("refused", true);
   }
-  log_->debug("{}: it has renewed the record of its start", describe(settings_));
+  if (peer_.renewals() != before)
+    log_->debug("{}: it has renewed the record of its start", describe(settings_));
   take(received);
 }
 
@@ -443,6 +450,7 @@ void peer_link_impl::take(const frame& received) {
   ++counters_.frames_received;
   counters_.received_bytes += received.body.size();
   heard_ = now();
+  pace_.acknowledged(session_.acked(), local_time(heard_));
   if (!messages.empty())
     settings_.context.deliver(peer_.id(), std::move(messages));
   if (!outbox_.empty())
@@ -464,10 +472,15 @@ void peer_link_impl::on_tick() {
     settings_.dials = true;
     dial();
   }
+  if (auto reads = carrier_ ? carrier_->partial_reads() : 0; reads > std::exchange(partial_reads_, reads))
+    heard_ = t; // a frame is arriving
+  outbox_.tick(session_.unacked());
   check_silence();
   if (phase_ == phase::greeting)
     send_hello(); // if both sides dial, CAF may change the connection without notice, and lose the hello
-  if (phase_ == phase::up && own_card().renewals != shown_renewals_)
+  if (phase_ == phase::up && settings_.context.is_superseded && settings_.context.is_superseded(peer_.id()))
+    go_down("another member knows a later start from its disk"); // its next hello gets the refusal
+  if (phase_ == phase::up && news_of(own_card()) != shown_news_)
     greet(frame_kind::welcome);
   if (phase_ == phase::up && (session_.ack_is_owed() || t - spoke_ >= keepalive_interval))
     send_frame(frame_kind::ack);

@@ -85,6 +85,8 @@ private:
   std::shared_ptr<spdlog::logger> log_ = network_log();
   outbox outbox_;
   link_session session_;
+  link_pace pace_;
+  std::uint64_t partial_reads_ = 0; ///< That of `carrier_` at the last tick.
   frame_packets packets_{system()};
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
@@ -104,7 +106,7 @@ private:
   time_point next_refusal_log_{};
   std::set<std::string> told_refusals_;       ///< Reasons in the log since the last change of `next_refusal_log_`.
   std::size_t dials_ = 0;                     ///< Number of attempts. Selects one of the host name's addresses.
-  std::vector<std::uint64_t> shown_renewals_; ///< Part of the own card that the peer has.
+  std::vector<std::uint64_t> shown_news_;     ///< `news_of` the own card that the peer has.
   link_status counters_;                      ///< Only its counters and its refusal are used.
 };
 

@@ -192,7 +192,11 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
   scribe_handle guard{this};
   heard_ = clock::now();
   const auto* bytes = static_cast<const char*>(data);
-  return channel_ ? take_wire(context, {bytes, n}) : take_plain(context, {bytes, n});
+  has_read_header_ = false;
+  auto going_on = channel_ ? take_wire(context, {bytes, n}) : take_plain(context, {bytes, n});
+  if (!has_read_header_)
+    ++partial_reads_;
+  return going_on;
 }
 
 bool scribe::take_header(cafx::execution_context* context, const char* data, std::size_t n) {
@@ -206,6 +210,7 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
     state_->connections.cut(peer(), true);
     return false;
   }
+  has_read_header_ = true;
   header_.clear();
   cafx::append(header_, {data, n});
   if (filter_.payload_bytes() > 0) {
@@ -398,7 +403,8 @@ std::string scribe::explain(const caf::error& why) {
     return "it does not answer in time";
   if (!stream_.was_established())
     return "no process accepts the connection";
-  return "it has closed the connection in the handshake: check the port, the cluster id and the mode of authentication";
+  return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
+         "authentication. A port that has connections_max connections also does this";
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps

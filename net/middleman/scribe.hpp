@@ -109,6 +109,12 @@ public:
   /// The same if the authentication has failed. Otherwise empty.
   [[nodiscard]] std::string objection(const caf::error& why);
 
+  /// Returns the number of reads that have only continued a packet. CAF's own packets are whole, and do not show that the
+  /// peer's link is alive. May be called by any thread.
+  [[nodiscard]] std::uint64_t partial_reads() const noexcept {
+    return partial_reads_;
+  }
+
   [[nodiscard]] bool is_cut() const noexcept {
     return cut_;
   }
@@ -149,6 +155,8 @@ private:
   bool is_unrouted_ = false;       ///< True if the broker has kept an older connection of the peer.
   bool launched_ = false;
   bool expects_payload_ = false;
+  bool has_read_header_ = false; ///< True if the present read has completed the header of a packet.
+  std::atomic<std::uint64_t> partial_reads_{0};
   std::atomic<bool> cut_{false};
   std::atomic<bool> is_late_{false}; ///< True if the handshake has timed out.
   clock::time_point born_ = clock::now();

@@ -47,6 +47,14 @@ public:
   void identify(const endpoint& where, std::function<void(node_id)> told) override;
   void stop() override;
 
+  certificate_life own_certificate() override {
+    std::lock_guard guard{mutex_};
+    if (!settings_.limits || !settings_.limits->channels)
+      return {};
+    auto [begin, end] = settings_.limits->channels->own_life();
+    return {begin, end};
+  }
+
 private:
   result<endpoint> open(caf::actor_system& system, network_access access, transport_context context);
 

@@ -300,6 +300,10 @@ CAF_TEST(a client limits its open requests) {
   std::size_t refused = 0;
   for (const auto& y : answers)
     refused += all.x.nodes->await(y).result.code == status::proposal_queue_full ? 1 : 0;
+  auto names_limit = [](const auto& y) {
+    return y->value->result.reason.find("open_requests_max is 10") != std::string::npos;
+  };
+  CAF_CHECK(std::ranges::any_of(answers, names_limit));
   CAF_CHECK(refused >= 1);
   CAF_CHECK(refused <= 20);
   CAF_CHECK(all.write("a/x", "later").result.code == status::success);

@@ -326,6 +326,62 @@ CAF_TEST(a silent node is replaced and its late success counts) {
   CAF_CHECK(x.core.is_idle());
 }
 
+CAF_TEST(another node forwards the requests while the client has no connection to the leader) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  x.core.disconnected(leader);
+  x.write(5);
+  x.answer(x.next(), status::node_is_not_leader, leader);
+  for (auto is_back : {false, true}) {
+    auto sent = x.next();
+    CAF_CHECK(sent.forwards && sent.node != leader);
+    if (is_back)
+      x.core.connected(leader, false);
+    x.answer(sent, status::success, leader);
+    x.write(5);
+  }
+  CAF_CHECK(!x.next().forwards);
+}
+
+CAF_TEST(requests go around a leader that accepts connections and loses requests) {
+  for (auto reconnects : {false, true}) {
+    auto x = client::ready();
+    auto leader = x.establish(5);
+    x.write(5, 30s);
+    x.next();
+    x.pass(reconnects ? 4s : 6s);
+    if (reconnects) {
+      x.core.disconnected(leader);
+      x.core.connected(leader, false);
+    }
+    x.answer(x.next(), status::node_is_not_leader, leader);
+    auto sent = x.next();
+    CAF_CHECK(sent.forwards && sent.node != leader);
+    x.answer(sent, status::success, leader);
+    x.pass(61s);
+    x.write(5);
+    x.answer(x.next(), status::success, leader);
+    x.write(5);
+    x.answer(x.next(), status::node_is_not_leader, leader);
+    CAF_CHECK(x.next().node == leader);
+  }
+}
+
+CAF_TEST(a large write and a repeated read get more time on a slow link) {
+  auto x = client::ready();
+  x.core.add({.key_hash = 5, .bytes = 1'200'000}, x.now + 1min);
+  auto write = x.next();
+  x.pass(12s);
+  CAF_CHECK(x.sends().empty());
+  x.answer(write, status::success);
+  x.core.add({.key_hash = 5, .is_write = false}, x.now + 1min);
+  x.next();
+  x.pass(6s);
+  x.next();
+  x.pass(8s);
+  CAF_CHECK(x.sends().empty());
+}
+
 // -- outcomes -------------------------------------------------------------------------------------------------------
 
 CAF_TEST(a write with an unknown outcome is repeated with its number) {
@@ -352,9 +408,6 @@ CAF_TEST(invalid requests fail at once) {
     auto end = x.end();
     CAF_CHECK(end.code == code);
     CAF_CHECK(!end.reason.empty());
-    // The refused write was the first of its session, so the session has not begun.
-    x.write(5);
-    CAF_CHECK_EQUAL(x.next().session.sequence, 1u);
   }
 }
 
@@ -366,7 +419,6 @@ CAF_TEST(an expired session is replaced for a write that was sent once) {
   x.answer(sent, status::session_expired);
   auto again = x.next();
   CAF_CHECK(again.session.client != sent.session.client);
-  CAF_CHECK_EQUAL(again.session.sequence, 1u);
   x.answer(again, status::success);
   CAF_CHECK(x.end().code == status::success);
 }
@@ -381,12 +433,11 @@ CAF_TEST(an expired session fails a write that may be applied) {
   CAF_CHECK(x.core.is_idle());
 }
 
-CAF_TEST(the first write of a session is alone until it is answered) {
+CAF_TEST(the first write to a partition is alone until it is answered) {
   auto x = client::ready();
   for (auto i = 0; i < 10; ++i)
     x.write(5);
   auto first = x.next();
-  CAF_CHECK_EQUAL(first.session.sequence, 1u);
   x.answer(first, status::replication_failed);
   auto again = x.next();
   CAF_CHECK(again.session == first.session);
@@ -394,7 +445,7 @@ CAF_TEST(the first write of a session is alone until it is answered) {
   auto others = x.sends();
   CAF_REQUIRE_EQUAL(others.size(), 9u);
   for (std::size_t i = 0; i < 9; ++i)
-    CAF_CHECK(others[i].session == (session_number{first.session.client, 2 + i}));
+    CAF_CHECK(others[i].session == (session_number{first.session.client, first.session.sequence + 1 + i}));
 }
 
 CAF_TEST(the number of open writes is limited by the window of a session) {
@@ -462,8 +513,7 @@ CAF_TEST(a write after its deadline does not block later writes) {
   x.pass(1s);
   x.end();
   auto second = x.next();
-  CAF_CHECK(second.session.client != first.session.client); // it is unknown whether the first session has begun
-  CAF_CHECK_EQUAL(second.session.sequence, 1u);
+  CAF_CHECK(second.session.sequence > first.session.sequence);
 }
 
 // -- reads ----------------------------------------------------------------------------------------------------------
@@ -510,4 +560,17 @@ CAF_TEST(a late answer to an earlier attempt of a read is ignored) {
   CAF_CHECK(x.core.take_ends().empty());
   x.answer(second, status::success);
   CAF_CHECK(x.end().node == second.node);
+}
+
+CAF_TEST(a full disk ends a write at once unless an earlier attempt may be applied) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::disk_full);
+  CAF_CHECK(x.end().code == status::disk_full);
+  x.write(5);
+  x.answer(x.next(), status::replication_failed);
+  x.pass(1s);
+  x.answer(x.next(), status::disk_full);
+  x.pass(10min);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
 }

@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t nodes_max = 3;
+constexpr std::uint64_t first_millisecond = 1'800'000'000'000;
 
 struct model_partition {
   node_id leader;
@@ -34,11 +35,15 @@ struct message {
 
 class world {
 public:
-  world(std::uint64_t seed, unsigned writes_in_a_thousand)
+  /// `crowded`: other clients push the sessions out of small tables. The client's clock is then wrong by up to a day.
+  world(std::uint64_t seed, unsigned writes_in_a_thousand, bool crowded = false)
     : random_{seed},
-      core_{{.sessions = {.seed = seed}}},
-      writes_in_a_thousand_{writes_in_a_thousand} {
-    partitions_[partition_id{1}] = {node_id{1}, {}, {}, std::nullopt};
+      core_{{.sessions = {.seed = seed},
+             .clock_offset = (first_millisecond + (crowded ? (seed % 3 - 1) * 86'400'000 : 0)) * 1000}},
+      writes_in_a_thousand_{writes_in_a_thousand},
+      crowded_{crowded} {
+    auto sessions = crowded ? session_table{{.with_results = 2, .dated = 4}} : session_table{};
+    partitions_[partition_id{1}] = {node_id{1}, sessions, {}, std::nullopt};
     for (std::uint64_t i = 1; i <= nodes_max; ++i)
       connect(node_id{i});
     core_.tick(now_);
@@ -86,7 +91,16 @@ public:
     return moves_;
   }
 
+  /// Returns the number of refusals that have prevented a second application.
+  [[nodiscard]] std::size_t prevented() const {
+    return prevented_;
+  }
+
 private:
+  [[nodiscard]] std::uint64_t log_time() const {
+    return first_millisecond + static_cast<std::uint64_t>(now_.time_since_epoch().count() / 1000);
+  }
+
   bool happens(unsigned in_a_thousand) {
     return random_() % 1000 < in_a_thousand;
   }
@@ -109,6 +123,12 @@ private:
   // -- faults -------------------------------------------------------------------------------------------------------
 
   void inject_faults() {
+    if (crowded_ && happens(300)) {
+      auto& sessions = any_partition().sessions;
+      entry stranger;
+      stranger.origin = {client_id{random_() | 1}, sessions.first_sequence(log_time())};
+      CAF_REQUIRE(sessions.commit(stranger, log_time()).what == session_table::knowledge::fresh);
+    }
     if (happens(3))
       any_partition().leader = node_id{1 + random_() % nodes_max};
     if (happens(1)) {
@@ -239,11 +259,12 @@ private:
     e.index = ++last_index_;
     e.time.time = last_index_.value();
     e.origin = {x.session.client, x.session.sequence};
-    auto milliseconds = static_cast<std::uint64_t>(now_.time_since_epoch().count() / 1000);
-    switch (mine.sessions.commit(e, milliseconds).what) {
+    switch (mine.sessions.commit(e, log_time()).what) {
       case session_table::knowledge::fresh: CAF_REQUIRE_EQUAL(++applied_[x.request], 1u); break;
       case session_table::knowledge::done: CAF_REQUIRE_EQUAL(applied_[x.request], 1u); break;
-      case session_table::knowledge::expired: return {status::session_expired, mine.leader, {}};
+      case session_table::knowledge::expired:
+        prevented_ += applied_[x.request];
+        return {status::session_expired, mine.leader, {}, mine.sessions.first_sequence(log_time())};
       case session_table::knowledge::no_room: return {status::proposal_queue_full, mine.leader, {}};
     }
     if (!calm_ && happens(30))
@@ -265,6 +286,8 @@ private:
   std::mt19937_64 random_;
   client_core core_;
   unsigned writes_in_a_thousand_;
+  bool crowded_;
+  std::size_t prevented_ = 0;
   time_point now_{1s};
   std::map<partition_id, model_partition> partitions_;
   std::uint64_t last_partition_ = 1;
@@ -284,6 +307,23 @@ private:
 };
 
 } // namespace
+
+CAF_TEST(no write is applied twice while a crowd evicts the sessions) {
+  std::size_t ended = 0;
+  std::size_t succeeded = 0;
+  std::size_t prevented = 0;
+  const auto seeds = kommander::test::seeds_of(100);
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    world x{seed, seed % 2 == 0 ? 20U : 200U, true};
+    x.run(3000);
+    ended += x.ended();
+    succeeded += x.succeeded();
+    prevented += x.prevented();
+  }
+  CAF_MESSAGE(succeeded << " of " << ended << " writes succeed, and " << prevented << " repetitions are refused");
+  CAF_CHECK(succeeded * 10 >= ended * 8);
+  CAF_CHECK(prevented >= seeds);
+}
 
 CAF_TEST(every write is applied at most once and its result is correct in spite of all faults) {
   std::size_t ended = 0;

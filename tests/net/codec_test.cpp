@@ -136,9 +136,10 @@ CAF_TEST(each rarer kind of message has the bytes that it always had) {
                                                                                  "8001"
                                                                                  "00"
                                                                                  "09");
-  check_golden(node_call{128, bytes{"ab"}}, "010d03ac02"
-                                            "8001"
-                                            "026162");
+  check_golden(node_call{128, bytes{"ab"}, node_id{9}}, "010d03ac02"
+                                                        "8001"
+                                                        "026162"
+                                                        "09");
   check_golden(node_answer{128, bytes{"ab"}}, "010e03ac02"
                                               "8001"
                                               "026162");

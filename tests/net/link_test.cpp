@@ -5,6 +5,8 @@
 #include "net/link/session.hpp"
 #include "tests/net/messages.hpp"
 
+#include <deque>
+
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
@@ -110,10 +112,10 @@ CAF_TEST(nothing leaves when neither kind may) {
   CAF_CHECK(numbers_in(box.next(false, true)) == list{1});
 }
 
-CAF_TEST(what does not fit into a queue is dropped and counted) {
+CAF_TEST(a full queue drops and counts messages) {
   outbox_limits limits;
-  limits.queue_bytes_max = 1000;
-  limits.control_bytes_max = 200;
+  limits.queue_bytes_max = 800;
+  limits.control_bytes_max = 190;
   outbox box{limits};
   for (std::uint64_t i = 1; i <= 3; ++i)
     box.push(make_append(i, std::string(300, 'x')));
@@ -123,6 +125,49 @@ CAF_TEST(what does not fit into a queue is dropped and counted) {
   CAF_CHECK_EQUAL(box.dropped(), 2u);
   CAF_CHECK_LESS_OR_EQUAL(box.queued_bytes(), 1200u);
   CAF_CHECK(numbers_in(box.next(true, true)) == (list{1, 2, 4, 5, 6}));
+}
+
+CAF_TEST(the largest proposal passes the limits of each link) {
+  const transport_context any;
+  auto largest = make_append(1, std::string(proposal_bytes_max, 'x'));
+  outbox box{{any.frame_bytes_max, any.message_bytes_max, any.link_queue_bytes}};
+  pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max, 1}};
+  box.push(raft_message{largest});
+  while (auto body = box.next(true, true))
+    CAF_REQUIRE(link.take(link.one.make_frame(frame_kind::fragment, std::move(*body))) == frame_verdict::taken);
+  CAF_CHECK(link.taken == std::vector{largest});
+}
+
+CAF_TEST(an append without entries stays behind the entries that it names) {
+  outbox box{{}};
+  box.push(make_append(1, "a"));
+  box.push({partition_id{1}, node_1, node_2, raft_term{7}, append_request{{log_index{1}, raft_term{7}}, {}, {}}});
+  CAF_CHECK(!box.next(false, true));
+  CAF_CHECK(numbers_in(box.next(true, true)) == (list{1, 0}));
+}
+
+CAF_TEST(a large message is not repeated until it has arrived) {
+  snapshot_chunk part;
+  part.session = 1;
+  part.data = bytes{std::string(100'000, 'x')};
+  for (const auto& large : {make_append(1, std::string(100'000, 'x')), raft_message{partition_id{1}, node_1, node_2, {}, part}}) {
+    outbox box{{}};
+    auto is_taken = [&] {
+      auto before = box.dropped();
+      box.push(raft_message{large});
+      return box.dropped() == before;
+    };
+    CAF_CHECK(is_taken() && !is_taken());
+    auto size = box.next(true, true).value().content.size();
+    for (auto unacked : {size, size, size / 2, std::size_t{0}}) {
+      box.tick(unacked);
+      CAF_CHECK(!is_taken());
+    }
+    box.tick(0);
+    CAF_CHECK(is_taken());
+    box.clear(); // the connection is lost
+    CAF_CHECK(is_taken());
+  }
 }
 
 CAF_TEST(a message larger than all its frames may be is dropped and counted) {
@@ -180,6 +225,74 @@ CAF_TEST(clearing forgets half of a message and counts what waited) {
   CAF_CHECK(box.empty());
   CAF_CHECK_EQUAL(box.dropped(), 2u);
   CAF_CHECK(!box.next(true, true));
+}
+
+// -- pace -----------------------------------------------------------------------------------------------------------
+
+namespace {
+
+struct journey {
+  duration large{0};     ///< Time until the large message has arrived.
+  duration heartbeat{0}; ///< Longest time of a heartbeat.
+};
+
+/// Sends a large append over a wire with this speed and delay, and a heartbeat and the append again each 100 ms.
+journey travel(std::size_t size, std::size_t bytes_per_second, duration delay) {
+  using std::chrono::milliseconds;
+  const transport_context any;
+  pair_of_sessions link{{any.frame_bytes_max, any.message_bytes_max}};
+  outbox box{{any.frame_bytes_max, any.message_bytes_max}};
+  link_pace pace;
+  auto large = make_append(1, std::string(size, 'x'));
+  std::deque<std::pair<time_point, frame>> forth, back;
+  const time_point start{std::chrono::hours{1}};
+  auto wire_free = start;
+  journey result;
+  for (std::uint64_t step = 0; result.large == duration{0}; ++step) {
+    CAF_REQUIRE(step < 100'000);
+    auto now = start + milliseconds{step};
+    if (step % 100 == 0) {
+      box.push(make_heartbeat(step));
+      box.push(raft_message{large});
+      box.tick(link.one.unacked());
+    }
+    for (std::vector<raft_message> none; !back.empty() && back.front().first <= now; back.pop_front()) {
+      link.one.take(back.front().second, none);
+      pace.acknowledged(link.one.acked(), now);
+    }
+    while (auto body = box.next(link.one.unacked() < pace.window(now), true, pace.body_bytes(now))) {
+      wire_free = std::max(wire_free, now) + duration{body->content.size() * 1'000'000 / bytes_per_second};
+      auto kind = body->fragment_total == 0 ? frame_kind::data : frame_kind::fragment;
+      forth.emplace_back(wire_free + delay, link.one.make_frame(kind, std::move(*body)));
+      pace.sent(link.one.acked() + link.one.unacked(), now);
+    }
+    for (; !forth.empty() && forth.front().first <= now; forth.pop_front()) {
+      link.take(forth.front().second);
+      if (link.two.ack_is_urgent() || !link.taken.empty())
+        back.emplace_back(now + delay, link.two.make_frame(frame_kind::ack));
+      for (const auto& each : std::exchange(link.taken, {}))
+        if (each.is_control())
+          result.heartbeat = std::max<duration>(result.heartbeat, now - start - milliseconds{number_of(each)});
+        else
+          result.large = now - start;
+    }
+  }
+  CAF_CHECK(box.queued_bytes() < size); // no copy waits
+  return result;
+}
+
+} // namespace
+
+CAF_TEST(heartbeats pass a large message on a slow wire and the message uses its whole speed) {
+  auto slow = travel(1'200'000, 100'000, std::chrono::milliseconds{1});
+  CAF_CHECK(slow.heartbeat < std::chrono::milliseconds{600});
+  CAF_CHECK(slow.large < std::chrono::milliseconds{12'500});
+}
+
+CAF_TEST(the window grows to fill a fast and long wire) {
+  auto far = travel(30'000'000, 10'000'000, std::chrono::milliseconds{150});
+  CAF_CHECK(far.heartbeat < std::chrono::milliseconds{900});
+  CAF_CHECK(far.large < std::chrono::seconds{6});
 }
 
 // -- session --------------------------------------------------------------------------------------------------------

@@ -69,7 +69,7 @@ public:
       case 11:
         x.body = snapshot_reply{number(), static_cast<snapshot_answer>(random_() % 3), number(), log_index{number()}};
         break;
-      case 12: x.body = node_call{number(), bytes{std::string(random_() % 40, 'c')}}; break;
+      case 12: x.body = node_call{number(), bytes{std::string(random_() % 40, 'c')}, node_id{number()}}; break;
       case 13: x.body = node_answer{number(), bytes{std::string(random_() % 40, 'a')}}; break;
       case 14: x.body = node_gossip{bytes{std::string(random_() % 40, 'g')}}; break;
       default: x.body = timeout_now{}; break;

@@ -48,7 +48,7 @@ CAF_TEST(messages flow both ways and in order) {
 }
 
 CAF_TEST(a message of five mebibytes arrives whole and a larger one than allowed does not ) {
-  test_node one{node_1};
+  test_node one{node_1, 0, "test", [](transport_context& x) { x.message_bytes_max = std::size_t{6} << 20; }};
   test_node two{node_2};
   CAF_REQUIRE(join_nodes(one, two));
   auto large = make_append(1, std::string(std::size_t{5} << 20, 'x'));

@@ -1,6 +1,7 @@
 /// Peers that accept connections, but do not behave correctly.
 #define CAF_SUITE net_stalled_peer
 
+#include "net/link/pace.hpp"
 #include "tests/net/fake_peer.hpp"
 #include "tests/net/support.hpp"
 #include "tests/support/this_process.hpp"
@@ -63,9 +64,9 @@ CAF_TEST(a peer that accepts and never reads costs a bounded amount of memory an
   flood();
   auto status = one.status(node_3);
   CAF_CHECK_GREATER(status.dropped_messages, 1000u);
-  CAF_CHECK_GREATER_OR_EQUAL(status.unacked_bytes, window_bytes);
+  CAF_CHECK_GREATER_OR_EQUAL(status.unacked_bytes, net::link_pace::window_min);
   CAF_CHECK_LESS_OR_EQUAL(status.unacked_bytes, window_bytes + frame_bytes);
-  CAF_CHECK_LESS_OR_EQUAL(status.queued_bytes, queue_bytes);
+  CAF_CHECK_LESS_OR_EQUAL(status.queued_bytes, queue_bytes + 2 * frame_bytes);
 #ifndef __SANITIZE_ADDRESS__ // it keeps freed memory
   CAF_CHECK_LESS(resident_bytes(), before + 4 * (window_bytes + queue_bytes));
 #else

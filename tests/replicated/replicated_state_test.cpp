@@ -140,18 +140,36 @@ CAF_TEST(a session ends an hour after the last request by the time of the log) {
   CAF_CHECK(log.request(7, 1).deliver.has_value()); // a new session
 }
 
-CAF_TEST(sessions are bounded and expired ones make room) {
+CAF_TEST(the refusal of a counted session names a number that begins a dated one) {
   story log;
-  for (std::uint64_t i = 1; i <= session_table::sessions_max; ++i)
+  log.state = replicated_state{{}, {}, {.counted = 3}};
+  for (std::uint64_t i = 1; i <= 3; ++i)
     log.request(i, 1);
-  CAF_CHECK_EQUAL(log.state.sessions().size(), session_table::sessions_max);
   auto refused = log.request(9999, 1);
   CAF_CHECK(!refused.deliver);
-  CAF_CHECK(refused.outcome && refused.outcome->code == status::proposal_queue_full);
+  CAF_REQUIRE(refused.outcome && refused.outcome->code == status::proposal_queue_full);
   CAF_CHECK(log.request(1, 2).deliver.has_value()); // existing sessions continue
+  const auto& reason = refused.outcome->reason;
+  CAF_CHECK(log.request(9998, std::stoull(reason.substr(reason.rfind(' ')))).deliver.has_value());
   log.milliseconds += hour + 1;
   CAF_CHECK(log.request(9999, 1).deliver.has_value());
   CAF_CHECK_EQUAL(log.state.sessions().size(), 1u);
+}
+
+CAF_TEST(a closed session refuses its repeated and its late requests) {
+  for (auto first : {std::uint64_t{1}, dated_sequence_min}) {
+    story log;
+    log.request(7, first);
+    CAF_CHECK(!log.commit({{{}, {}, {}, entry_kind::noop, close_session_type, {}, {client_id{7}, first + 2}}}).deliver);
+    log.state = replicated_state::decode(log.state.encode()).value();
+    CAF_CHECK_EQUAL(log.state.sessions().size(), 0u);
+    for (auto sequence : {first, first + 1}) {
+      auto late = log.request(7, sequence).outcome.value();
+      CAF_CHECK(late.code == status::session_expired);
+      CAF_CHECK(late.first_sequence > first + 2);
+    }
+    CAF_CHECK_EQUAL(log.delivered.size(), 1u);
+  }
 }
 
 CAF_TEST(a session does not end early if the time goes back) {
@@ -229,6 +247,9 @@ CAF_TEST(decided tickets are remembered up to a bound) {
   for (std::size_t i = 0; i < ticket_table::decided_max; ++i)
     log.decide(log.prepare_many({"b"}), verdict::rollback);
   CAF_CHECK(log.decide(first, verdict::rollback).code == status::proposal_not_found);
+  auto next = log.prepare_many({"c"});
+  log.decide(next, verdict::rollback);
+  CAF_CHECK(log.decide(next, verdict::rollback).code == status::success);
 }
 
 CAF_TEST(invalid entries change nothing) {

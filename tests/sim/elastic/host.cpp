@@ -12,9 +12,10 @@ elastic_host::elastic_host(elastic_context context, core_owner& owner, node_id s
     owner_{owner},
     self_{self} {
   const auto& plan = context_.settings;
+  auto sessions = is_crowded(plan.seed) ? session_table::limits{2, 3} : session_table::limits{};
   for (std::uint64_t i = 0; i <= plan.partitions; ++i)
     replicas_.push_back(
-      std::make_unique<elastic_replica>(owner, context_.facts, self, partition_id{i}, plan.partitions));
+      std::make_unique<elastic_replica>(owner, context_.facts, self, partition_id{i}, plan.partitions, sessions));
 }
 
 // -- life -----------------------------------------------------------------------------------------------------------
@@ -182,8 +183,7 @@ void elastic_host::drop(partition_id id) {
     chores_.push_back({owner_.disk_due(), [this, id] { drop(id); }});
     return;
   }
-  const auto* known = hosting_->map() ? hosting_->map()->find(id) : nullptr;
-  if (known != nullptr && known->state == partition_state::removed) {
+  if (hosting_->map() && hosting_->map()->was_removed(id)) {
     context_.facts.drops(self_, id);
     ++context_.counts.drops;
   } else {

@@ -29,7 +29,8 @@ raft_core& elastic_replica::core() const {
 // -- life -----------------------------------------------------------------------------------------------------------
 
 log_index elastic_replica::start(const recovered_partition& recovered, const partition_info& birth) {
-  auto state = recovered.kept ? replicated_state::decode(recovered.kept->data) : replicated_state{log_index{}, birth};
+  auto state = recovered.kept ? replicated_state::decode(recovered.kept->data)
+                              : replicated_state{log_index{}, birth, session_limits_};
   auto kept = recovered.kept ? recovered.kept->index : log_index{};
   if (!state || state->index() != kept || recovered.boundary.index > kept)
     throw violation{"node " + to_string(node_) + ": what is kept beside the log of partition " + to_string(partition_)

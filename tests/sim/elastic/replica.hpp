@@ -60,6 +60,11 @@ public:
   virtual std::uint64_t disk_due() = 0;
 };
 
+/// True if the partitions of this seed have room for fewer sessions than there are clients.
+inline bool is_crowded(std::uint64_t seed) {
+  return seed % 4 == 1;
+}
+
 /// Answer to a client.
 struct client_answer {
   status code = status::errored;
@@ -87,12 +92,13 @@ public:
   using group_callback = std::function<void(const group_report&)>;
 
   elastic_replica(core_owner& owner, elastic_facts& facts, node_id node, partition_id partition,
-                  std::uint64_t partitions_max)
+                  std::uint64_t partitions_max, const session_table::limits& sessions)
     : owner_{owner},
       facts_{facts},
       node_{node},
       partition_{partition},
-      partitions_max_{partitions_max} {
+      partitions_max_{partitions_max},
+      session_limits_{sessions} {
     // nop
   }
 
@@ -236,6 +242,7 @@ private:
   node_id node_;
   partition_id partition_;
   std::uint64_t partitions_max_;
+  session_table::limits session_limits_;
 
   std::optional<capture> durable_; ///< Durable state of the application. It survives a crash.
 
