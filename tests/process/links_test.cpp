@@ -138,6 +138,21 @@ CAF_TEST(a slow link holds a limited number of frames) {
   CAF_CHECK_EQUAL(word, "through");
 }
 
+CAF_TEST(a narrow link takes time for each byte) {
+  network net{2};
+  if (skipped(net))
+    return;
+  talker x{net, 0};
+  talker y{net, 1};
+  net.narrow(0, 1, 1000); // the headers of a frame have 42 bytes
+  auto begin = std::chrono::steady_clock::now();
+  for (const auto* word : {"one", "two"})
+    x.say(1, word);
+  for (const auto* word : {"one", "two"})
+    CAF_CHECK_EQUAL(y.hear(), word);
+  CAF_CHECK(std::chrono::steady_clock::now() - begin >= 90ms);
+}
+
 CAF_TEST(only the lossy link loses its share) {
   constexpr auto rounds = 10;
   constexpr auto frames = 100; // the receive buffer of a socket holds more than this

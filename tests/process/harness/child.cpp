@@ -143,6 +143,15 @@ std::size_t child::resident_bytes() const {
   return kibibytes << 10;
 }
 
+std::size_t child::descriptors() const {
+  std::size_t count = 0;
+  std::error_code ended;
+  for (std::filesystem::directory_iterator each{"/proc/" + std::to_string(pid_) + "/fd", ended}, end;
+       !ended && each != end; each.increment(ended))
+    ++count;
+  return count;
+}
+
 bool child::stopped() const {
   return status_line("State").find('T') != std::string::npos;
 }
@@ -154,12 +163,17 @@ scratch_folder::scratch_folder() : path_{kommander::test::make_directory("komman
 }
 
 scratch_folder::~scratch_folder() {
-  if (std::getenv("KOMMANDER_KEEP") != nullptr) {
+  if (is_kept_ || std::getenv("KOMMANDER_KEEP") != nullptr) {
     std::cout << "kept: " << path_ << std::endl;
     return;
   }
   std::error_code ignored;
   std::filesystem::remove_all(path_, ignored);
+}
+
+std::string program_path(const std::string& built) {
+  const auto* folder = std::getenv("KOMMANDER_PROGRAMS");
+  return folder != nullptr ? (folder / std::filesystem::path{built}.filename()).string() : built;
 }
 
 std::string own_address() {

@@ -60,6 +60,9 @@ public:
   /// Returns the private memory of the process without files, in bytes (RssAnon of /proc/PID/status).
   [[nodiscard]] std::size_t resident_bytes() const;
 
+  /// Returns the number of open file descriptors.
+  [[nodiscard]] std::size_t descriptors() const;
+
   /// Returns true when all threads are stopped (state T of /proc/PID/status).
   [[nodiscard]] bool stopped() const;
 
@@ -81,9 +84,18 @@ public:
     return path_ + "/" + name;
   }
 
+  /// Lets the folder stay, as KOMMANDER_KEEP does.
+  void keep() noexcept {
+    is_kept_ = true;
+  }
+
 private:
   std::string path_;
+  bool is_kept_ = false;
 };
+
+/// Returns the path `built` of a program, or that of its copy in the folder KOMMANDER_PROGRAMS of the environment.
+std::string program_path(const std::string& built);
 
 /// Returns an address in 127.0.0.0/8 that only this process uses. So its ports are free, and remain free while a node
 /// is down.

@@ -28,8 +28,14 @@ bool eventually(const std::function<bool()>& condition) {
 cluster::cluster(cluster_options options) : options_{std::move(options)} {
   for (std::size_t i = 0; i < options_.nodes; ++i) {
     fs::create_directory(scratch_ / name_of(i));
-    nodes_.push_back(
-      {next_port(), next_port(), file_of(i, "wal"), file_of(i, "applied"), KOMMANDER_SERVER, child{}, {}, {}});
+    nodes_.push_back({next_port(),
+                      next_port(),
+                      file_of(i, "wal"),
+                      file_of(i, "applied"),
+                      program_path(KOMMANDER_SERVER),
+                      child{},
+                      {},
+                      {}});
   }
 }
 
@@ -93,7 +99,7 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
                                   "--check-leader-interval=" + text(options_.heartbeat / 2),
                                   "--start-election-timeout=" + text(options_.election_min),
                                   "--end-election-timeout=" + text(options_.election_max),
-                                  "--apply-log=" + nodes_[node].applied_path};
+                                  (options_.serves_store ? "--kv-path=" : "--apply-log=") + self.applied_path};
   if (self.finds.empty())
     result.push_back((self.asks.empty() ? "--initial-cluster=" : "--join=") + members);
   result.insert(result.end(), self.finds.begin(), self.finds.end());
@@ -110,7 +116,7 @@ std::size_t cluster::add_node(std::vector<std::string> arguments) {
                     next_port(),
                     file_of(number, "wal"),
                     file_of(number, "applied"),
-                    KOMMANDER_SERVER,
+                    program_path(KOMMANDER_SERVER),
                     child{},
                     {},
                     std::move(arguments)});

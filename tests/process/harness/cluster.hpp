@@ -33,6 +33,7 @@ struct cluster_options {
   std::vector<std::string> arguments = {}; ///< Additional arguments for all nodes.
   const network* net = nullptr;            ///< Network with a place for each node. Null: all nodes are on loopback.
   std::string wal_adapter = "auto";        ///< As `--wal-adapter`.
+  bool serves_store = false;               ///< True if the nodes serve the key-value store, in their `applied_path`.
 };
 
 /// Node 0 is called "n1", node 1 "n2", and so on. The logs are on disk, with sync.
@@ -103,6 +104,11 @@ public:
 
   [[nodiscard]] const scratch_folder& scratch() const noexcept {
     return scratch_;
+  }
+
+  /// Lets the logs and the output of the nodes stay after the test.
+  void keep_files() noexcept {
+    scratch_.keep();
   }
 
 private:

@@ -90,6 +90,11 @@ void network::slow_all(std::chrono::milliseconds delay) {
   each_link([=](link& x) { x.delay = delay; });
 }
 
+void network::narrow(std::size_t a, std::size_t b, std::uint64_t bytes_per_second) {
+  std::lock_guard guard{mutex_};
+  link_of(a, b).bytes_per_second = link_of(b, a).bytes_per_second = bytes_per_second;
+}
+
 void network::lose(std::size_t a, std::size_t b, double share) {
   std::lock_guard guard{mutex_};
   link_of(a, b).loss = link_of(b, a).loss = share;
@@ -104,6 +109,7 @@ void network::heal() {
     x.is_cut = false;
     x.delay = std::chrono::milliseconds{0};
     x.loss = 0;
+    x.bytes_per_second = 0;
   });
 }
 
@@ -145,19 +151,22 @@ void network::forward(std::size_t from, const unsigned char* frame, std::size_t 
     return; // IPv6 multicast
   std::lock_guard guard{mutex_};
   auto& x = link_of(from, to);
+  auto now = clock::now();
   counts_.sent += from < nodes_ && to < nodes_ ? 1 : 0;
   if (x.is_cut) {
     ++counts_.cut;
   } else if (x.loss > 0 && std::uniform_real_distribution{}(random_) < x.loss) {
     ++counts_.lost;
-  } else if (x.delay.count() == 0) {
+  } else if (x.delay.count() == 0 && x.bytes_per_second == 0) {
     deliver(to, frame, bytes);
-  } else if (x.waiting >= waiting_frames_max) {
+  } else if (x.waiting >= waiting_frames_max || x.busy_until > now + std::chrono::milliseconds{100}) {
     ++counts_.overflowed;
   } else {
     ++x.waiting;
     ++counts_.delayed;
-    waiting_.emplace(clock::now() + x.delay, waiting_frame{&x, to, {frame, frame + bytes}});
+    if (x.bytes_per_second > 0)
+      x.busy_until = std::max(x.busy_until, now) + std::chrono::nanoseconds{bytes * 1'000'000'000 / x.bytes_per_second};
+    waiting_.emplace(std::max(x.busy_until, now) + x.delay, waiting_frame{&x, to, {frame, frame + bytes}});
   }
 }
 

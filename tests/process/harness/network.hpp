@@ -60,6 +60,9 @@ public:
   void slow(std::size_t a, std::size_t b, std::chrono::milliseconds delay);
   void slow_all(std::chrono::milliseconds delay);
 
+  /// Limits the bytes per second in each direction. A direction loses the frames that would wait for more than 100 ms.
+  void narrow(std::size_t a, std::size_t b, std::uint64_t bytes_per_second);
+
   /// Loses this share of the frames in both directions, from 0 to 1.
   void lose(std::size_t a, std::size_t b, double share);
   void lose_all(double share);
@@ -91,6 +94,8 @@ private:
     bool is_cut = false;
     std::chrono::milliseconds delay{0};
     double loss = 0;
+    std::uint64_t bytes_per_second = 0; ///< 0: unlimited.
+    clock::time_point busy_until;       ///< End of the last frame, with limited bytes per second.
     std::size_t waiting = 0;
   };
 

@@ -12,17 +12,22 @@ finished_program run_program(const scratch_folder& scratch, std::vector<std::str
   return {end, read_file(output)};
 }
 
-finished_program run_ctl(const cluster& servers, const std::set<std::size_t>& nodes,
-                         const std::vector<std::string>& arguments) {
+std::vector<std::string> ctl_line(const cluster& servers, const std::set<std::size_t>& nodes,
+                                  const std::vector<std::string>& arguments) {
   std::vector<std::string> words{ctl_path()};
   for (auto node : nodes)
     words.push_back("--node=" + to_string(servers.client_address(node)));
   words.insert(words.end(), arguments.begin(), arguments.end());
-  return run_program(servers.scratch(), std::move(words));
+  return words;
+}
+
+finished_program run_ctl(const cluster& servers, const std::set<std::size_t>& nodes,
+                         const std::vector<std::string>& arguments) {
+  return run_program(servers.scratch(), ctl_line(servers, nodes, arguments));
 }
 
 std::string ctl_path() {
-  return KOMMANDER_CTL;
+  return program_path(KOMMANDER_CTL);
 }
 
 } // namespace process_test

@@ -22,6 +22,10 @@ struct finished_program {
 /// Runs a program without a terminal, and waits for its end.
 finished_program run_program(const scratch_folder& scratch, std::vector<std::string> arguments);
 
+/// Returns the command line of kommanderctl with the client ports of these nodes.
+std::vector<std::string> ctl_line(const cluster& servers, const std::set<std::size_t>& nodes,
+                                  const std::vector<std::string>& arguments);
+
 /// Runs kommanderctl with the client ports of these nodes.
 finished_program run_ctl(const cluster& servers, const std::set<std::size_t>& nodes,
                          const std::vector<std::string>& arguments);

@@ -1,6 +1,7 @@
 /// File system that fills up quickly.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace process_test {
@@ -10,6 +11,10 @@ namespace process_test {
 class small_disk {
 public:
   small_disk();
+
+  /// Makes an ext4 file system of this size instead, in the sparse file `image`. Also needs a loop device.
+  small_disk(const std::string& image, std::uint64_t bytes);
+
   ~small_disk();
   small_disk(const small_disk&) = delete;
   small_disk& operator=(const small_disk&) = delete;
@@ -27,11 +32,20 @@ public:
     return path_;
   }
 
-  /// Adds much space. Returns false if this is refused.
+  /// Adds much space to a file system in memory. Returns false if this is refused.
   bool grow();
 
+  /// Takes all free space except `left` bytes with a file, as another program would. Throws if the file cannot be made.
+  void fill(std::uint64_t left);
+
+  /// Deletes this file.
+  void release();
+
 private:
-  std::string mount(); ///< Returns the error.
+  // These functions return the error.
+  std::string prepare();
+  std::string mount();
+  std::string mount(const std::string& image, std::uint64_t bytes);
 
   std::string path_;
   std::string problem_;

@@ -1,0 +1,7 @@
+if(NOT TARGET kommander-server)
+  message(STATUS "No suite soak: it runs kommander-server, which KOMMANDER_EXAMPLES=ON builds")
+  return()
+endif()
+kommander_tests(soak SOURCES soak_test.cpp checks_test.cpp account.cpp events.cpp handbook.cpp life.cpp load.cpp
+                observer.cpp site.cpp stall_watch.cpp values.cpp writer.cpp
+                LINK process_harness kommander_kv kommander kommander_linearizability CppHttplib::CppHttplib TIMEOUT 600)
