@@ -14,14 +14,14 @@ function(kommander_example name)
 endfunction()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
-                  ctl/warnings.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
+                  ctl/health.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
                   ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
                   LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
 
 kommander_example(hello hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
-add_library(kommander_kv STATIC kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
+add_library(kommander_kv STATIC kv/database.cpp kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
 target_link_libraries(kommander_kv PRIVATE kommander_flags PUBLIC kommander::kommander ${kommander_rocksdb})
 kommander_compile_as(kommander_kv actor)
 kommander_compile_together(kommander_kv)

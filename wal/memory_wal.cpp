@@ -67,6 +67,13 @@ public:
   std::map<std::string, std::string> metadata;
   fault_plan write_faults;
   fault_plan read_faults;
+  wal_space space;
+
+  [[nodiscard]] std::optional<failure> lack_of_space() const {
+    if (space.disk_bytes == 0 || space.free_bytes > 0)
+      return std::nullopt;
+    return failure{status::disk_full, "the log in memory has no space"};
+  }
 };
 
 std::shared_ptr<memory_wal_store> make_memory_wal_store() {
@@ -81,6 +88,11 @@ void fail_writes(memory_wal_store& store, std::uint64_t successes, const std::st
 void fail_reads(memory_wal_store& store, std::uint64_t successes, const std::string& reason) {
   std::lock_guard guard{store.mutex};
   store.read_faults = {successes, reason};
+}
+
+void set_space(memory_wal_store& store, std::uint64_t disk_bytes, std::uint64_t free_bytes) {
+  std::lock_guard guard{store.mutex};
+  store.space = {{}, disk_bytes, free_bytes, free_bytes};
 }
 
 void heal(memory_wal_store& store) {
@@ -149,6 +161,8 @@ public:
     std::lock_guard guard{store_->mutex};
     if (auto fault = store_->write_faults.next("be written"))
       return *fault;
+    if (auto fault = store_->lack_of_space())
+      return *fault;
     std::map<partition_id, log_tail> tails;
     for (const auto& part : writes) { // checks all parts before any change
       auto tail = tails.try_emplace(part.partition, store_->partitions[part.partition].tail()).first;
@@ -165,6 +179,8 @@ public:
 
   result<done> compact(partition_id partition, log_position boundary) override {
     std::lock_guard guard{store_->mutex};
+    if (auto fault = store_->lack_of_space())
+      return *fault;
     auto& log = store_->partitions[partition];
     if (boundary.index <= log.boundary.index)
       return done{};
@@ -179,6 +195,8 @@ public:
 
   result<done> drop(partition_id partition) override {
     std::lock_guard guard{store_->mutex};
+    if (auto fault = store_->lack_of_space())
+      return *fault;
     store_->partitions.erase(partition);
     return done{};
   }
@@ -191,8 +209,15 @@ public:
 
   result<done> set_metadata(const std::string& key, const std::string& value) override {
     std::lock_guard guard{store_->mutex};
+    if (auto fault = store_->lack_of_space())
+      return *fault;
     store_->metadata[key] = value;
     return done{};
+  }
+
+  wal_space space() override {
+    std::lock_guard guard{store_->mutex};
+    return store_->space;
   }
 
   [[nodiscard]] std::uint64_t sync_count() const noexcept override {

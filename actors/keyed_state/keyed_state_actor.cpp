@@ -5,6 +5,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/common/disk_space.hpp"
 #include "actors/keyed_state/pair_list.hpp"
 #include "actors/keyed_state/state_file.hpp"
 #include "kommander/keyed_state.hpp"
@@ -51,7 +52,8 @@ struct partition_data {
   log_index index;  ///< Last applied entry.
   log_index stored; ///< Last entry in the file.
   std::uint64_t cluster = 0;
-  std::uint64_t fresh = 0; ///< Number of entries that are not in the file.
+  std::uint64_t fresh = 0; ///< Number of entries since the last attempt to write the file.
+  std::uint64_t file_bytes = 0; ///< Size of the data in the file.
   std::string arriving;    ///< Data of an unfinished import.
 };
 
@@ -71,12 +73,13 @@ public:
     std::filesystem::create_directories(options_.folder);
     auto stored = value_or_throw(read_state_file(path_of(partition)));
     if (!stored)
-      return {};
+      return {{}, 0, 0, options_.folder};
+    own.file_bytes = stored->content.size();
     if (!load_pairs(*own.state, bytes{std::move(stored->content)}))
       throw std::runtime_error{path_of(partition) + " has damaged data"};
     own.index = own.stored = stored->index;
     own.cluster = stored->cluster;
-    return {own.stored, own.cluster};
+    return {own.stored, own.cluster, own.file_bytes, options_.folder};
   }
 
   applied apply(const apply_entries& committed) {
@@ -92,6 +95,7 @@ public:
       own.index = answer.stop->rest.front().index - 1;
     else
       answer.durable_index = stored_after(committed.partition, own).durable_index;
+    answer.state_bytes = own.file_bytes;
     return answer;
   }
 
@@ -125,9 +129,10 @@ public:
     auto arrived = make_(request.partition);
     if (!load_pairs(*arrived, bytes{std::exchange(own.arriving, {})}))
       return {false, "the data are damaged"};
-    own.state = std::move(arrived);
-    own.index = request.index;
-    store(request.partition, own);
+    partition_data next{std::move(arrived), request.index, {}, own.cluster, 0, 0, {}};
+    if (auto stored = store(request.partition, next); !stored)
+      return {false, stored.error().message};
+    own = std::move(next);
     return {true, {}};
   }
 
@@ -192,15 +197,22 @@ private:
   }
 
   applied stored_after(partition_id partition, partition_data& own) {
+    // On a full disk, the log keeps the entries until a later attempt succeeds.
     if (!options_.folder.empty() && own.fresh >= options_.save_every)
-      store(partition, own);
+      if (auto stored = store(partition, own); !stored && !is_lack_of_space(stored.error()))
+        throw std::runtime_error{stored.error().message};
     return {own.stored, {}};
   }
 
-  void store(partition_id partition, partition_data& own) {
-    value_or_throw(write_state_file(path_of(partition), {own.index, own.cluster, pairs_of(*own.state, key_set{})}));
-    own.stored = own.index;
+  kommander::result<done> store(partition_id partition, partition_data& own) {
+    stored_state content{own.index, own.cluster, pairs_of(*own.state, key_set{})};
     own.fresh = 0;
+    auto written = write_state_file(path_of(partition), content);
+    if (written) {
+      own.stored = own.index;
+      own.file_bytes = content.content.size();
+    }
+    return written;
   }
 
   keyed_state_maker make_;

@@ -50,9 +50,11 @@ result<done> write_state_file(const std::string& path, const stored_state& state
   file << head << state.content;
   file.close();
   auto folder = std::filesystem::path{path}.parent_path().string();
-  if (!file || !sync_path(fresh) || ::rename(fresh.c_str(), path.c_str()) != 0 || !sync_path(folder))
-    return system_failure("cannot write", path);
-  return done{};
+  if (file && sync_path(fresh) && ::rename(fresh.c_str(), path.c_str()) == 0 && sync_path(folder))
+    return done{};
+  auto why = system_failure("cannot write", path);
+  std::remove(fresh.c_str()); // it would keep a full disk full
+  return why;
 }
 
 result<std::optional<stored_state>> read_state_file(const std::string& path) {

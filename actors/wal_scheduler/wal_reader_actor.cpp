@@ -1,10 +1,16 @@
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 
+#include <deque>
+#include <variant>
+
+#include "actors/wal_scheduler/disk_gauge.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 
 namespace kommander {
 
 namespace {
+
+constexpr std::chrono::milliseconds closed_log_pause{250};
 
 class wal_reader_impl final : public wal_reader::base {
 public:
@@ -21,35 +27,61 @@ public:
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
     return {
-      [this](const wal_read& x) { read(x); },
-      [this](const wal_recover& x) { recover(x); },
+      [this](const wal_read& x) { add(x); },
+      [this](const wal_recover& x) { add(x); },
+      [](const wal_measure& x) { x.gauge->measure(); },
+      [this](wal_read_again) { answer_waiting(); },
     };
   }
 
   void on_exit() override {
+    waiting_.clear();
     log_.reset();
   }
 
 private:
-  void read(const wal_read& request) {
+  using any_read = std::variant<wal_read, wal_recover>;
+
+  void add(any_read request) {
+    waiting_.push_back(std::move(request));
+    if (waiting_.size() == 1)
+      answer_waiting();
+  }
+
+  void answer_waiting() {
+    while (!waiting_.empty() && std::visit([this](const auto& next) { return answer(next); }, waiting_.front()))
+      waiting_.pop_front();
+    if (!waiting_.empty())
+      delayed_send(this, closed_log_pause, wal_read_again{});
+  }
+
+  /// Returns false if the log is closed until the disk has space.
+  bool answer(const wal_read& request) {
     auto found =
       slow_.time([&] { return log_->read(request.partition, request.first, request.last, request.bytes_max); });
+    if (!found.ok() && found.error().code == status::disk_full)
+      return false;
     if (found.ok())
       send(request.client, wal_read_done{request.partition, request.peer, request.first, std::move(*found), {}});
     else
       send(request.client, wal_read_done{request.partition, request.peer, request.first, {}, found.error().message});
+    return true;
   }
 
-  void recover(const wal_recover& request) {
+  bool answer(const wal_recover& request) {
     auto found = log_->recover(request.partition);
+    if (!found.ok() && found.error().code == status::disk_full)
+      return false;
     if (found.ok())
       send(request.client, wal_recovered{request.partition, std::move(*found), {}});
     else
       send(request.client, wal_recovered{request.partition, {}, found.error().message});
+    return true;
   }
 
   std::shared_ptr<wal> log_;
   slow_operation_log slow_;
+  std::deque<any_read> waiting_; ///< Empty unless the log is closed.
 };
 
 } // namespace

@@ -14,6 +14,8 @@
 
 namespace kommander {
 
+class disk_gauge;
+
 // -- messages -----------------------------------------------------------------------------------------------------
 
 /// The answer to a `wal_read`.
@@ -53,7 +55,15 @@ struct wal_recover {
   wal_recover_client client;
 };
 
-using wal_reader = cafx::typed<void(wal_read), void(wal_recover)>;
+/// Measures the disks. The result goes to the `disk_state` of the gauge.
+struct wal_measure {
+  std::shared_ptr<disk_gauge> gauge;
+};
+
+/// The reader's message to itself: it repeats the reads that have found the log closed after a full disk.
+struct wal_read_again {};
+
+using wal_reader = cafx::typed<void(wal_read), void(wal_recover), void(wal_measure), void(wal_read_again)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -73,3 +83,5 @@ KOMMANDER_LOCAL_MESSAGE(20'450, kommander::wal_read_done)
 KOMMANDER_LOCAL_MESSAGE(20'451, kommander::wal_read)
 KOMMANDER_LOCAL_MESSAGE(20'452, kommander::wal_recovered)
 KOMMANDER_LOCAL_MESSAGE(20'453, kommander::wal_recover)
+KOMMANDER_LOCAL_MESSAGE(20'454, kommander::wal_measure)
+KOMMANDER_LOCAL_MESSAGE(20'455, kommander::wal_read_again)

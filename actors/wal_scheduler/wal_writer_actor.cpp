@@ -1,14 +1,17 @@
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <span>
 #include <thread>
+#include <variant>
 #include <vector>
 
 #include "actors/common/log.hpp"
 #include "actors/common/ring_queue.hpp"
 #include "actors/common/times.hpp"
+#include "actors/wal_scheduler/disk_gauge.hpp"
 #include "actors/wal_scheduler/group_gatherer.hpp"
 #include "actors/wal_scheduler/poll_budget.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
@@ -25,6 +28,15 @@ struct group_answer {
   write_sequence last;
   wal_write_client client;
 };
+
+/// Group write that has found no space.
+struct held_group {
+  std::vector<partition_write> writes;
+  std::vector<group_answer> answers;
+};
+
+/// Pause before the writer repeats an operation that has found no space.
+constexpr std::chrono::milliseconds space_pause{250};
 
 time_point steady_now() {
   return local_time(std::chrono::steady_clock::now());
@@ -50,19 +62,23 @@ public:
         gather({&request, 1});
       },
       [this](wal_writes& request) { gather(request.writes); },
-      [this](wal_compact& request) { compact(request); },
-      [this](const wal_drop& request) { drop(request); },
-      [this](const wal_set_metadata& request) { set_metadata(request); },
-      [this](wal_flush) { flush_and_poll(); },
+      [this](wal_compact& request) { run_in_order(std::move(request)); },
+      [this](wal_drop& request) { run_in_order(std::move(request)); },
+      [this](wal_set_metadata& request) { run_in_order(std::move(request)); },
+      [this](wal_flush request) { request.repeats ? repeat() : flush_and_poll(); },
     };
   }
 
   void on_exit() override {
     waiting_.clear();
+    held_.clear();
+    later_.clear();
     log_.reset(); // the last reader or writer closes the log
   }
 
 private:
+  using operation = std::variant<wal_write, wal_compact, wal_drop, wal_set_metadata>;
+
   bool take_frequent(cafx::next_message& next) override {
     auto* request = next.notice<wal_writes>();
     if (request != nullptr)
@@ -74,10 +90,10 @@ private:
   /// become empty, because each partition limits its unanswered writes.
   void gather(std::span<wal_write> requests) {
     for (auto& request : requests)
-      if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
-        send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
+      if (lacks_space_)
+        later_.emplace_back(std::move(request));
       else
-        waiting_.push_back(std::move(request));
+        run(request);
     if (waiting_.size() < options_.group_partitions_max && options_.linger > std::chrono::milliseconds{0}) {
       if (!std::exchange(lingers_, true))
         delayed_send(this, options_.linger, wal_flush{});
@@ -96,70 +112,116 @@ private:
     return !cafx::mailbox_is_empty(this);
   }
 
-  /// Runs an operation after all waiting writes. Returns the reason of its failure; empty: success.
-  template <class F>
-  std::string run_behind_writes(F operation) {
-    while (!waiting_.empty())
-      flush();
-    auto outcome = slow_.time(operation);
+  void run_in_order(operation next) {
+    later_.push_back(std::move(next));
+    run_later();
+  }
+
+  /// Runs each operation after the writes before it, until one finds no space.
+  void run_later() {
+    while (!lacks_space_ && !later_.empty())
+      if (!waiting_.empty() && !std::holds_alternative<wal_write>(later_.front()))
+        flush();
+      else if (std::visit([this](auto& next) { return run(next); }, later_.front()))
+        later_.pop_front();
+  }
+
+  void repeat() {
+    lacks_space_ = false;
+    for (auto& group : std::exchange(held_, {}))
+      write(std::move(group.writes), std::move(group.answers));
+    run_later();
+    flush();
+  }
+
+  /// True if the operation has found no space. The writer then pauses.
+  bool must_wait(const kommander::result<kommander::done>& outcome) {
+    if (outcome.ok() || outcome.error().code != status::disk_full)
+      return false;
+    if (!std::exchange(lacks_space_, true))
+      delayed_send(this, space_pause, wal_flush{true});
+    return true;
+  }
+
+  static std::string failure_of(const kommander::result<kommander::done>& outcome) {
     return outcome.ok() ? std::string{} : outcome.error().message;
   }
 
-  void compact(wal_compact& request) {
-    while (!waiting_.empty())
-      flush();
-    auto broken = failures_.find(request.partition);
-    auto failure = broken != failures_.end() ? broken->second : try_compact(request);
-    if (!failure.empty())
+  // Each `run` returns false if it must be repeated.
+
+  bool run(wal_write& request) {
+    if (auto broken = failures_.find(request.work.partition); broken != failures_.end())
+      send(request.client, wal_written{request.work.partition, request.sequence, broken->second});
+    else
+      waiting_.push_back(std::move(request));
+    return true;
+  }
+
+  bool run(wal_compact& request) {
+    auto outcome = try_compact(request);
+    if (must_wait(outcome))
+      return false;
+    if (!outcome.ok())
       component_logger("wal")->error("partition {}: its log could not be compacted: {}", request.partition.value(),
-                                     failure);
-    send(request.client, wal_compacted{request.partition, std::move(failure)});
+                                     failure_of(outcome));
+    send(request.client, wal_compacted{request.partition, failure_of(outcome)});
+    return true;
   }
 
   /// The kept state replaces the removed entries, so it must be durable first.
-  std::string try_compact(wal_compact& request) {
+  kommander::result<kommander::done> try_compact(wal_compact& request) {
+    if (auto broken = failures_.find(request.partition); broken != failures_.end())
+      return failure{status::storage_failed, broken->second};
     if (request.kept) {
       partition_write keeping;
       keeping.partition = request.partition;
-      keeping.kept = std::move(request.kept);
+      keeping.kept = request.kept;
       keeping.commit = request.commit;
-      auto written = slow_.time([&] { return log_->write({&keeping, 1}); });
-      if (!written.ok())
-        return written.error().message;
+      if (auto written = slow_.time([&] { return log_->write({&keeping, 1}); }); !written.ok())
+        return written;
+      request.kept.reset();
     }
-    return request.boundary.index
-             ? run_behind_writes([&] { return log_->compact(request.partition, request.boundary); })
-             : std::string{};
+    if (!request.boundary.index)
+      return kommander::done{};
+    return slow_.time([&] { return log_->compact(request.partition, request.boundary); });
   }
 
-  void drop(const wal_drop& request) {
-    auto failure = run_behind_writes([&] { return log_->drop(request.partition); });
-    if (!failure.empty())
+  bool run(const wal_drop& request) {
+    auto outcome = slow_.time([&] { return log_->drop(request.partition); });
+    if (must_wait(outcome))
+      return false;
+    if (!outcome.ok())
       component_logger("wal")->error("partition {}: its log could not be dropped: {}", request.partition.value(),
-                                     failure);
-    send(request.client, wal_dropped{request.partition, std::move(failure)});
+                                     failure_of(outcome));
+    send(request.client, wal_dropped{request.partition, failure_of(outcome)});
+    return true;
   }
 
-  void set_metadata(const wal_set_metadata& request) {
-    auto failure = run_behind_writes([&] { return log_->set_metadata(request.key, request.value); });
-    if (!failure.empty())
-      component_logger("wal")->error("{} could not be stored: {}", request.key, failure);
-    send(request.client, wal_metadata_set{request.key, std::move(failure)});
+  bool run(const wal_set_metadata& request) {
+    auto outcome = slow_.time([&] { return log_->set_metadata(request.key, request.value); });
+    if (must_wait(outcome))
+      return false;
+    if (!outcome.ok())
+      component_logger("wal")->error("{} could not be stored: {}", request.key, failure_of(outcome));
+    send(request.client, wal_metadata_set{request.key, failure_of(outcome)});
+    return true;
   }
 
   void flush() {
     flush_sent_ = false;
     lingers_ = false;
-    if (waiting_.empty())
+    if (waiting_.empty() || lacks_space_)
       return;
     std::vector<partition_write> group;
     std::vector<group_answer> answers;
     group.reserve(std::min(waiting_.size(), options_.group_partitions_max));
     answers.reserve(group.capacity());
-    take_group(group, answers);
+    auto weight = take_group(group, answers);
     gatherer_.wrote(group.size());
     if (!group.empty())
-      write(group, answers);
+      write(std::move(group), std::move(answers));
+    if (options_.gauge)
+      options_.gauge->wrote(weight);
     if (!waiting_.empty()) {
       flush_sent_ = true;
       send(this, wal_flush{});
@@ -178,8 +240,8 @@ private:
     polls_.polled(begun, steady_now());
   }
 
-  /// Moves writes from the queue into the group until it is full. `answers` ascend by partition.
-  void take_group(std::vector<partition_write>& group, std::vector<group_answer>& answers) {
+  /// Moves writes from the queue into the group until it is full. `answers` ascend by partition. Returns about their weight.
+  std::size_t take_group(std::vector<partition_write>& group, std::vector<group_answer>& answers) {
     std::size_t sum = 0;
     while (!waiting_.empty()) {
       auto& next = waiting_[0];
@@ -187,11 +249,11 @@ private:
       auto answer = std::ranges::lower_bound(answers, partition, {}, &group_answer::partition);
       auto is_new = answer == answers.end() || answer->partition != partition;
       if (is_new && answers.size() >= std::max<std::size_t>(options_.group_partitions_max, 1))
-        return;
+        break;
       for (const auto& written : next.work.entries)
         sum += written.weight();
       if (sum > options_.group_bytes_max && !group.empty())
-        return;
+        break;
       if (is_new)
         answer = answers.insert(answer, {partition, next.sequence, {}, {}});
       answer->last = next.sequence;
@@ -199,10 +261,13 @@ private:
       group.push_back(std::move(next.work));
       waiting_.pop_front();
     }
+    return sum;
   }
 
-  void write(const std::vector<partition_write>& group, const std::vector<group_answer>& answers) {
+  void write(std::vector<partition_write> group, std::vector<group_answer> answers) {
     auto written = try_write(group);
+    if (must_wait(written))
+      return held_.push_back({std::move(group), std::move(answers)});
     if (written.ok()) {
       // An idle writer acknowledges the entries on its own thread. For a few writes, that is also faster than a wake-up.
       std::optional<detail::turn> woken;
@@ -223,7 +288,7 @@ private:
       std::vector<partition_write> own;
       auto is_own = [id = to.partition](const partition_write& x) { return x.partition == id; };
       std::copy_if(group.begin(), group.end(), std::back_inserter(own), is_own);
-      write(own, {to});
+      write(std::move(own), {to});
     }
   }
 
@@ -241,7 +306,7 @@ private:
   kommander::result<kommander::done> try_write(const std::vector<partition_write>& group) {
     auto begun = std::chrono::steady_clock::now();
     auto written = slow_.time([&] { return log_->write(group); });
-    if (options_.counters) {
+    if (options_.counters && (written.ok() || written.error().code != status::disk_full)) {
       auto& counters = *options_.counters;
       counters.times.note(std::chrono::steady_clock::now() - begun);
       (written.ok() ? counters.group_writes : counters.failed_groups).fetch_add(1, std::memory_order_relaxed);
@@ -259,7 +324,10 @@ private:
   slow_operation_log slow_;
   poll_budget polls_{options_.poll_time};
   group_gatherer gatherer_{options_.group_partitions_max};
-  ring_queue<wal_write> waiting_;
+  std::vector<held_group> held_;  ///< The oldest writes, if they have found no space.
+  ring_queue<wal_write> waiting_; ///< Writes for the next groups.
+  std::deque<operation> later_;   ///< Operations behind those writes. Empty unless the writer lacks space.
+  bool lacks_space_ = false;      ///< True while the message for the next repetition is on its way.
   std::map<partition_id, std::string> failures_; ///< Partitions with a failed write, and its reason.
   bool flush_sent_ = false;
   bool lingers_ = false; ///< True while a delayed `wal_flush` is on its way.

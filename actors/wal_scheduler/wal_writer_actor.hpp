@@ -18,6 +18,8 @@
 
 namespace kommander {
 
+class disk_gauge;
+
 // -- messages -----------------------------------------------------------------------------------------------------
 
 /// The answer to the writes of one partition in one group write.
@@ -93,7 +95,9 @@ struct wal_set_metadata {
 };
 
 /// The writer's message to itself: it writes the waiting group.
-struct wal_flush {};
+struct wal_flush {
+  bool repeats = false; ///< True if it also repeats the operation that has found no space.
+};
 
 using wal_writer = cafx::typed<void(wal_write), void(wal_writes), void(wal_compact), void(wal_drop),
                                void(wal_set_metadata), void(wal_flush)>;
@@ -124,12 +128,16 @@ struct wal_writer_options {
   std::chrono::milliseconds slow_write_log{25};
   /// May be null.
   std::shared_ptr<wal_writer_counters> counters;
+  /// Learns the size of each write. May be null.
+  std::shared_ptr<disk_gauge> gauge = {};
 };
 
 /// Starts a writer. It ends with an exit message, and then neither writes nor answers the waiting writes.
 ///
 /// If a group write fails, all its partitions fail. There is one exception: if the log refuses the data before it
 /// writes anything (`status::invalid_argument`), the writer tries each partition alone.
+///
+/// `status::disk_full` is no failure. The writer repeats that operation after a pause, and all later ones wait in order.
 wal_writer spawn_wal_writer(caf::actor_system& system, std::shared_ptr<wal> log, wal_writer_options options = {});
 
 } // namespace kommander

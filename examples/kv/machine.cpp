@@ -1,7 +1,6 @@
 #include "machine.hpp"
 #include "partition_data.hpp"
-
-#include <filesystem>
+#include "waiting_room.hpp"
 
 namespace kv {
 
@@ -9,15 +8,17 @@ using namespace kommander;
 
 namespace {
 
-using machine_actor = divisible_state_machine::extend_with<query_handler>::extend_with<drop_handler>;
+using machine_actor =
+  cafx::extended<divisible_state_machine::extend_with<query_handler>::extend_with<drop_handler>, void(caf::timespan)>;
 
 /// The records of a partition are in one of two halves, 0 or 1. A snapshot arrives in the other one. One write then
 /// changes which half is in use.
 struct hosted {
   int half = 0;
-  progress now;          ///< After the last write.
-  progress synced;       ///< After a crash, at least.
-  std::string rest = {}; ///< A part of a snapshot may end within a record.
+  progress now;            ///< After the last write.
+  progress synced;         ///< After a crash, at least.
+  std::string rest = {};   ///< A part of a snapshot may end within a record.
+  log_index measured = {}; ///< Durable index at the last report of the size.
 };
 
 /// Returns the beginning of all keys of a half. Key 2 has the number of the half in use, and key 3 the cluster.
@@ -40,26 +41,31 @@ std::string unpack(const bytes& data, F take) {
 
 class machine {
 public:
-  explicit machine(const std::string& folder) {
-    std::filesystem::create_directories(folder);
-    rocksdb::Options options;
-    options.create_if_missing = true;
-    options.manual_wal_flush = true; // only `sync` writes the log of RocksDB
-    options.allow_fallocate = false; // RocksDB would reserve 70 MiB for each log file
-    rocksdb::DB* opened = nullptr;
-    require(rocksdb::DB::Open(options, folder, &opened));
-    db_.reset(opened);
+  machine(const std::string& folder, rocksdb::Env* env) : db_{folder, env} {}
+
+  database& db() noexcept {
+    return db_;
+  }
+
+  /// Continues after a full disk. Running exports end, and the library begins them again.
+  void reopen() {
+    if (!db_.is_full())
+      return;
+    exports_.clear();
+    db_.reopen();
   }
 
   durable_state open(partition_id id, std::uint64_t cluster) {
     hosted own;
-    own.half = records{*db_, {}}.get<std::uint8_t>(prefix_of(id, 2)).value_or(0);
-    own.now = partition_data{*db_, prefix_of(id, own.half)}.state();
+    own.half = records{db_, {}}.get<std::uint8_t>(prefix_of(id, 2)).value_or(0);
+    own.now = partition_data{db_, prefix_of(id, own.half)}.state();
     partitions_[id] = own;
-    if (!own.now.applied)
-      require(db_->Put({}, prefix_of(id, 3), encode(cluster)));
+    if (own.now.applied)
+      cluster = records{db_, {}}.get<std::uint64_t>(prefix_of(id, 3)).value_or(0);
+    else
+      db_.put(prefix_of(id, 3), encode(cluster));
     sync(); // the answer must be true, also if only the node has restarted, and not this actor
-    return {own.now.applied, records{*db_, {}}.get<std::uint64_t>(prefix_of(id, 3)).value_or(0)};
+    return {own.now.applied, cluster, size_of(id), db_.folder()};
   }
 
   applied apply(const apply_entries& committed) {
@@ -69,6 +75,9 @@ public:
       if (auto reason = data.apply(next); !reason.empty())
         result.failures.push_back({next.index, reason});
     result.durable_index = write(committed.partition, data, committed.entries.back().index, committed.entries.size());
+    if (auto& own = partitions_.at(committed.partition);
+        std::exchange(own.measured, result.durable_index) != result.durable_index)
+      result.state_bytes = size_of(committed.partition);
     return result;
   }
 
@@ -96,16 +105,19 @@ public:
     auto fresh = prefix_of(part.partition, 1 - own.half);
     if (part.offset == 0)
       discard(part.partition);
-    records arriving{*db_, fresh};
-    own.rest = unpack(bytes{own.rest += part.data.view()}, [&](auto... record) { arriving.put_encoded(record...); });
-    if (part.last && !own.rest.empty())
+    records arriving{db_, fresh};
+    auto rest =
+      unpack(bytes{own.rest + std::string{part.data.view()}}, [&](auto... record) { arriving.put_encoded(record...); });
+    if (part.last && !rest.empty())
       return {false, "the snapshot is damaged"};
     arriving.write();
-    if (!part.last)
+    if (!part.last) {
+      own.rest = std::move(rest); // only now, because the last part may run twice
       return {true, {}};
-    partition_data data{*db_, fresh};
+    }
+    partition_data data{db_, fresh};
     data.write(part.index);
-    require(db_->Put({}, prefix_of(part.partition, 2), encode(static_cast<std::uint8_t>(1 - own.half))));
+    db_.put(prefix_of(part.partition, 2), encode(static_cast<std::uint8_t>(1 - own.half)));
     own = {1 - own.half, data.state(), {}};
     sync();
     discard(part.partition);
@@ -144,14 +156,18 @@ public:
   }
 
   void erase(const std::string& from, const std::string& to) {
-    require(db_->DeleteRange({}, db_->DefaultColumnFamily(), from, to));
+    db_.erase(from, to);
   }
 
 private:
   using export_id = std::pair<partition_id, std::uint64_t>;
 
   partition_data data_of(partition_id id) {
-    return {*db_, prefix_of(id, partitions_.at(id).half)};
+    return {db_, prefix_of(id, partitions_.at(id).half)};
+  }
+
+  std::uint64_t size_of(partition_id id) {
+    return db_.size_of(prefix_of(id, 0), prefix_of(id, 2));
   }
 
   /// Returns the last entry that survives a crash. One sync serves all partitions. Its time comes from the log.
@@ -168,7 +184,7 @@ private:
   }
 
   void sync() {
-    require(db_->FlushWAL(true));
+    db_.sync();
     unsynced_ = 0;
     for (auto& [id, each] : partitions_)
       each.synced = each.now;
@@ -183,14 +199,17 @@ private:
   /// Returns the next records in the range, as of the first part.
   state_chunk part(export_id id, const bytes& cursor, std::size_t bytes_max,
                    const std::pair<std::string, std::string>& keys) {
+    auto* content = &db_.content();
     if (cursor.empty())
       exports_[id] = {prefix_of(id.first, partitions_.at(id.first).half),
-                      {db_->GetSnapshot(), [this](const auto* old) { db_->ReleaseSnapshot(old); }}};
+                      {content->GetSnapshot(), [content](const auto* old) { content->ReleaseSnapshot(old); }}};
+    else if (!exports_.contains(id))
+      throw std::runtime_error{"the export has ended, because the disk of the store was full"};
     const auto& [prefix, state] = exports_.at(id);
     std::string data, next;
     byte_writer out{data};
     auto first = cursor.empty() ? keys.first : std::string{cursor.view()};
-    records{*db_, prefix, state.get()}.walk(first, keys.second, [&](auto key, auto record) {
+    records{db_, prefix, state.get()}.walk(first, keys.second, [&](auto key, auto record) {
       if (!data.empty() && data.size() + key.size() + record.size() > bytes_max)
         next = key;
       else
@@ -200,33 +219,40 @@ private:
     return {bytes{std::move(data)}, bytes{next}, next.empty()};
   }
 
-  std::unique_ptr<rocksdb::DB> db_;
+  database db_;
   std::map<partition_id, hosted> partitions_;
   std::map<export_id, std::pair<std::string, std::shared_ptr<const rocksdb::Snapshot>>> exports_; ///< Prefix and state.
   std::size_t unsynced_ = 0; ///< Entries since the last sync.
 };
 
-machine_actor::behavior_type behavior(machine_actor::pointer, const std::shared_ptr<machine>& store) {
+machine_actor::behavior_type behavior(machine_actor::pointer self, const std::shared_ptr<machine>& store) {
+  auto room = std::make_shared<waiting_room<machine_actor>>(self, store->db());
+  self->set_down_handler([held = room.get()](const caf::down_msg& down) { held->forget(down.source); });
+  auto* own = store.get();
   return {
-    [=](const apply_entries& committed) { return store->apply(committed); },
-    [=](const get_durable_index& asked) { return store->open(asked.partition, asked.cluster); },
-    [=](const export_state& request) { return store->give(request); },
-    [=](const end_export& request) { store->end(request); },
-    [=](const import_state& part) { return store->take(part); },
-    [=](const abort_import& request) { store->discard(request.partition); },
-    [=](const export_range& request) { return store->give(request); },
-    [=](const import_range& part) { return store->take(part); },
-    [=](const drop_range& request) { return store->drop(request); },
-    [=](const machine_query& asked) { return store->answer_to(asked); },
-    [=](const drop_partition& left) { store->erase(prefix_of(left.partition, 0), prefix_of(left.partition, 4)); },
+    [=](apply_entries& x) { return room->answer([own, all = std::move(x)] { return own->apply(all); }); },
+    [=](const get_durable_index& x) { return room->answer([=] { return own->open(x.partition, x.cluster); }); },
+    [=](const export_state& x) { return room->answer([=] { return own->give(x); }); },
+    [=](const end_export& x) { room->run([=] { own->end(x); }); },
+    [=](const import_state& x) { return room->answer([=] { return own->take(x); }); },
+    [=](const abort_import& x) { room->run([=] { own->discard(x.partition); }); },
+    [=](const export_range& x) { return room->answer([=] { return own->give(x); }); },
+    [=](const import_range& x) { return room->answer([=] { return own->take(x); }); },
+    [=](const drop_range& x) { return room->answer([=] { return own->drop(x); }); },
+    [=](const machine_query& x) { return store->answer_to(x); },
+    [=](const drop_partition& x) {
+      room->run([=] { own->erase(prefix_of(x.partition, 0), prefix_of(x.partition, 4)); });
+    },
+    [=](caf::timespan pause) { room->try_again(pause, [=] { own->reopen(); }); },
   };
 }
 
 } // namespace
 
-result<machine_handle> spawn_machine(caf::actor_system& system, const std::string& folder, bool detached) {
+result<machine_handle> spawn_machine(caf::actor_system& system, const std::string& folder, bool detached,
+                                     rocksdb::Env* env) {
   try {
-    auto store = std::make_shared<machine>(folder);
+    auto store = std::make_shared<machine>(folder, env != nullptr ? env : rocksdb::Env::Default());
     return machine_handle{detached ? system.spawn<caf::detached>(behavior, std::move(store))
                                    : system.spawn(behavior, std::move(store))};
   } catch (const std::exception& why) {

@@ -43,7 +43,7 @@ bool add(answer& to, const question& asked, const item& next, std::size_t& size)
 
 } // namespace
 
-partition_data::partition_data(rocksdb::DB& db, const std::string& prefix)
+partition_data::partition_data(database& db, const std::string& prefix)
   : all_{db, prefix},
     state_{all_.get<progress>(key_of(table::progress)).value_or(progress{})} {}
 

@@ -23,7 +23,7 @@ public:
   /// Changes and outcomes that a partition remembers. All replicas must use the same number, so it is not a setting.
   static constexpr std::uint64_t remembered_max = 10'000;
 
-  partition_data(rocksdb::DB& db, const std::string& prefix);
+  partition_data(database& db, const std::string& prefix);
 
   /// Applies an entry, unless it is applied already. Returns the reason if it contains no valid transaction, and
   /// otherwise an empty text.

@@ -1,9 +1,9 @@
 /// Records of one partition in RocksDB. Free of CAF.
 #pragma once
 
+#include "database.hpp"
 #include "protocol.hpp"
 
-#include <rocksdb/db.h>
 #include <rocksdb/utilities/write_batch_with_index.h>
 
 #include <memory>
@@ -11,12 +11,6 @@
 #include <type_traits>
 
 namespace kv {
-
-/// Throws if an operation of RocksDB has failed. The library then stops the partition on this node, and names the error.
-inline void require(const rocksdb::Status& status) {
-  if (!status.ok())
-    throw std::runtime_error{"RocksDB: " + status.ToString()};
-}
 
 /// Joins the parts of a key. Numbers are big-endian, so RocksDB sorts the records by them.
 template <class... Parts>
@@ -38,7 +32,7 @@ std::string key_of(const Parts&... parts) {
 class records {
 public:
   /// `as_of`: reads the state of this snapshot. Null: the latest state.
-  records(rocksdb::DB& db, std::string prefix, const rocksdb::Snapshot* as_of = nullptr)
+  records(database& db, std::string prefix, const rocksdb::Snapshot* as_of = nullptr)
     : db_{db},
       prefix_{std::move(prefix)} {
     options_.snapshot = as_of;
@@ -48,7 +42,7 @@ public:
   template <class T>
   [[nodiscard]] std::optional<T> get(const std::string& key) {
     std::string found;
-    auto status = changes_.GetFromBatchAndDB(&db_, options_, prefix_ + key, &found);
+    auto status = changes_.GetFromBatchAndDB(&db_.content(), options_, prefix_ + key, &found);
     if (status.IsNotFound())
       return std::nullopt;
     require(status);
@@ -83,7 +77,7 @@ public:
     rocksdb::Slice bound{end};
     auto options = options_;
     options.iterate_upper_bound = &bound; // otherwise RocksDB may read many deleted records behind the last one
-    std::unique_ptr<rocksdb::Iterator> each{changes_.NewIteratorWithBase(db_.NewIterator(options))};
+    std::unique_ptr<rocksdb::Iterator> each{changes_.NewIteratorWithBase(db_.content().NewIterator(options))};
     each->Seek(prefix_ + from);
     while (each->Valid() && each->key().compare(bound) < 0
            && visit(each->key().ToStringView().substr(prefix_.size()), each->value().ToStringView()))
@@ -93,12 +87,12 @@ public:
 
   /// Makes the changes effective. They survive a crash after the next sync of the database.
   void write() {
-    require(db_.Write({}, changes_.GetWriteBatch()));
+    db_.write(*changes_.GetWriteBatch());
     changes_.Clear();
   }
 
 private:
-  rocksdb::DB& db_;
+  database& db_;
   std::string prefix_;
   rocksdb::ReadOptions options_;
   rocksdb::WriteBatchWithIndex changes_{rocksdb::BytewiseComparator(), 0, true};

@@ -115,6 +115,22 @@ CAF_TEST(logs are compacted and new nodes get the data) {
   CAF_CHECK_EQUAL(answer.answer.view(), "0 5 10 15 20 25 30 35 40 45 50 55 60 65 70 75 80 85 90 95 last ");
 }
 
+CAF_TEST(a full disk only delays the file) {
+  test::temporary_directory directory;
+  testing::cluster nodes{[&](caf::actor_system& system, std::size_t) {
+                           return spawn_keyed_state<word_list>(
+                             system, {.folder = directory.path(), .save_every = 1, .detached = false});
+                         },
+                         {.nodes = 1}};
+  nodes.start_all();
+  std::filesystem::create_symlink("/dev/full", directory / "partition-1.new"); // until the failed attempt removes it
+  CAF_CHECK(nodes.call(nodes.leader_of(one), propose{one, "key", "first"}).ok());
+  CAF_CHECK(!std::filesystem::exists(directory / "partition-1"));
+  CAF_CHECK(nodes.call(1, propose{one, "key", "second"}).ok());
+  CAF_CHECK(std::filesystem::exists(directory / "partition-1"));
+  CAF_CHECK(nodes.call(1, get_partition_status{one})->state_bytes > 0);
+}
+
 CAF_TEST(a split moves the data with their keys) {
   cluster_test::word_cluster x;
   auto write = [&](const std::string& key, const std::string& word, partition_id where) {

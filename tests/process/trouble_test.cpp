@@ -53,7 +53,7 @@ CAF_TEST(a port that accepts and never reads does not affect the others) {
   }
 }
 
-CAF_TEST(a full disk stops partitions of its node and neither the node nor the others) {
+CAF_TEST(a node with a full disk does not stop the others and catches up when the disk has grown) {
   small_disk disk;
   if (!disk.available()) {
     CAF_MESSAGE("SKIPPED: a small file system cannot be mounted here (" << disk.problem() << ")");
@@ -67,21 +67,12 @@ CAF_TEST(a full disk stops partitions of its node and neither the node nor the o
     client user{servers};
     user.await_all_ready();
     user.run({true, 16, large_bytes});
-    auto failed = [&] {
-      for (const auto& x : user.status(0).partitions)
-        if (x.role == kommander::raft_role::failed && x.failure.find("No space left") != std::string::npos)
-          return true;
-      return false;
-    };
-    CAF_CHECK(eventually(failed));
-    CAF_CHECK(servers.process(0).alive());
-    CAF_CHECK(servers.output_of(0).find("No space left") != std::string::npos);
+    CAF_CHECK(eventually([&] { return servers.output_of(0).find("No space left") != std::string::npos; }));
     user.run();
     user.await_progress(200);
-    CAF_CHECK(servers.terminate(0) == ending{});
-    user.await_progress(100);
+    CAF_CHECK(user.status(0).disk_full);
     CAF_REQUIRE(disk.grow());
-    servers.start(0);
+    CAF_CHECK(eventually([&] { return !user.status(0).disk_full; }));
     user.await_ready(0);
     user.await_progress(100);
     CAF_CHECK_EQUAL(user.verdict(), "");

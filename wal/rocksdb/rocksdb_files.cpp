@@ -13,6 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/common/disk_space.hpp"
+
 namespace kommander {
 
 // -- layout of log files ----------------------------------------------------------------------------------------------
@@ -28,12 +30,19 @@ class zeroed_ahead_file final : public rocksdb::FSWritableFileOwnerWrapper {
 public:
   zeroed_ahead_file(std::unique_ptr<rocksdb::FSWritableFile> target, const std::string& path)
     : FSWritableFileOwnerWrapper{std::move(target)},
-      descriptor_{::open(path.c_str(), O_WRONLY | O_CLOEXEC)} {
+      descriptor_{::open(path.c_str(), O_WRONLY | O_CLOEXEC)},
+      disk_{measure_disk(path)} {
     // nop
   }
 
   ~zeroed_ahead_file() override {
     stop_filling();
+  }
+
+  /// One step must not take the rest of a small disk.
+  void SetPreallocationBlockSize(std::size_t size) override {
+    auto share = disk_.disk_bytes == 0 ? size : static_cast<std::size_t>(disk_.free_bytes / 16);
+    FSWritableFileOwnerWrapper::SetPreallocationBlockSize(std::min(size, share));
   }
 
   using FSWritableFileOwnerWrapper::Append;
@@ -77,6 +86,7 @@ private:
   }
 
   int descriptor_;
+  wal_space disk_;         ///< As of the creation of the file.
   std::size_t end_ = 0;    ///< End of the data.
   std::size_t filled_ = 0; ///< End of the zeros.
 };

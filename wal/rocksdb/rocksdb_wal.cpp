@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/common/disk_space.hpp"
 #include "wal/format/record.hpp"
 
 namespace kommander {
@@ -150,7 +151,7 @@ result<done> rocksdb_log::stage(scratch& with, const partition_write& part, log_
   return done{};
 }
 
-result<done> rocksdb_log::commit(rocksdb::WriteBatch& batch) {
+result<done> rocksdb_log::commit(rocksdb::WriteBatch& batch, bool is_value) {
   if (auto running = check_running(); !running)
     return running;
   rocksdb::WriteOptions options;
@@ -158,8 +159,8 @@ result<done> rocksdb_log::commit(rocksdb::WriteBatch& batch) {
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // for this thread: counting each comparison is expensive
   auto written = database_->Write(options, &batch);
   limiter_->logged(batch.GetDataSize());
-  if (written.ok())
-    return done{};
+  if (written.ok()) // RocksDB publishes the number of a write after its sync
+    return mark(database_->GetLatestSequenceNumber(), is_value);
   return stop(failed("be written", written));
 }
 
@@ -189,7 +190,53 @@ result<done> rocksdb_log::store_boundary(partition_id partition, log_position bo
   stage_boundary(batch, partition, boundary);
   if (is_last)
     batch.Delete(wal_keys::key{tag::commit, partition}); // everything up to the boundary is committed
-  return commit(batch);
+  auto committed = commit(batch);
+  if (committed)
+    reclaim(partition, wal_keys::entries_up_to(partition, boundary.index));
+  return committed;
+}
+
+std::uint64_t rocksdb_log::property(const std::string& name) const {
+  std::uint64_t value = 0;
+  return database_->GetIntProperty(name, &value) ? value : 0;
+}
+
+/// The entries in memory need their space a second time, for their table file.
+wal_space rocksdb_log::space() {
+  auto found = measure_disk(path_);
+  found.room_bytes -= std::min(found.room_bytes, property(rocksdb::DB::Properties::kCurSizeAllMemTables));
+  return found;
+}
+
+/// RocksDB frees removed entries only in the course of later writes, and a node with a full disk refuses them. So a tight
+/// disk gets a compaction of the database at once, if it has room for the remaining entries.
+void rocksdb_log::reclaim(partition_id partition, const wal_keys::range& removed) {
+  auto disk = space();
+  if (!is_tight(disk))
+    return;
+  // Errors need no check: after a failed flush or compaction, the next write fails.
+  limiter_->set_enabled(false);
+  if (disk.room_bytes > 0 && property(rocksdb::DB::Properties::kCurSizeAllMemTables) >= worthwhile_bytes(disk))
+    database_->Flush({}).PermitUncheckedError();
+  rocksdb::Range keys{removed.from, removed.to};
+  std::uint64_t size = 0;
+  database_->GetApproximateSizes(&keys, 1, &size).PermitUncheckedError();
+  std::uint64_t dead = 0;
+  std::unique_lock guard{mutex_};
+  removed_bytes_[partition] = size;
+  for (const auto& [id, each] : removed_bytes_)
+    dead += each;
+  guard.unlock();
+  auto all = property(rocksdb::DB::Properties::kLiveSstFilesSize);
+  auto live = all - std::min(all, dead);
+  if (dead >= std::max(worthwhile_bytes(disk), live / 4) && live + live / 4 < space().room_bytes) {
+    rocksdb::CompactRangeOptions rewrite; // by default, RocksDB may only move the files to another level
+    rewrite.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    database_->CompactRange(rewrite, nullptr, nullptr).PermitUncheckedError();
+    guard.lock();
+    removed_bytes_.clear();
+  }
+  limiter_->set_enabled(true);
 }
 
 result<done> rocksdb_log::drop(partition_id partition) {
@@ -200,8 +247,10 @@ result<done> rocksdb_log::drop(partition_id partition) {
     for (auto kind : {tag::hard_state, tag::commit, tag::boundary, tag::kept})
       batch.Delete(wal_keys::key{kind, partition});
     auto dropped = commit(batch);
-    if (dropped)
-      remember(partition, {});
+    if (!dropped)
+      return dropped;
+    remember(partition, {});
+    reclaim(partition, wal_keys::entries_from(partition, log_index{}));
     return dropped;
   });
 }
@@ -212,7 +261,7 @@ result<done> rocksdb_log::set_metadata(const std::string& key, const std::string
     std::string record;
     wal_record::encode_metadata(record, key, value);
     batch.Put(wal_keys::of_metadata(key), record);
-    return commit(batch);
+    return commit(batch, true);
   });
 }
 

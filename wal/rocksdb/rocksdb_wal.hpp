@@ -5,6 +5,7 @@
 #include <rocksdb/file_system.h>
 #include <rocksdb/write_batch.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +33,7 @@ public:
   result<done> write(std::span<const partition_write> writes) override;
   result<done> drop(partition_id partition) override;
   result<done> set_metadata(const std::string& key, const std::string& value) override;
+  wal_space space() override;
 
 private:
   /// Memory of a write, reused by later ones.
@@ -48,7 +50,9 @@ private:
 
   result<done> write(std::span<const partition_write> writes, scratch& with);
   result<done> stage(scratch& with, const partition_write& part, log_tail& tail);
-  result<done> commit(rocksdb::WriteBatch& batch);
+  result<done> commit(rocksdb::WriteBatch& batch, bool is_value = false);
+  void reclaim(partition_id partition, const wal_keys::range& removed);
+  [[nodiscard]] std::uint64_t property(const std::string& name) const;
   result<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
   std::unique_ptr<scratch> take_scratch();
   void give_back(std::unique_ptr<scratch> used);
@@ -69,6 +73,7 @@ private:
   std::unique_ptr<rocksdb::DB> database_;
   bool sync_writes_;
   std::vector<std::unique_ptr<scratch>> scratch_; ///< Unused ones. Protected by `mutex_`.
+  std::map<partition_id, std::uint64_t> removed_bytes_; ///< Removed entries that still take space. Protected by `mutex_`.
 };
 
 } // namespace kommander

@@ -9,6 +9,8 @@
 #include <cstdio>
 #include <cstring>
 
+#include "actors/common/disk_space.hpp"
+
 namespace kommander {
 
 namespace {
@@ -118,6 +120,10 @@ int segment_disk::rename(const std::string& from, const std::string& to) {
 
 int segment_disk::remove(const std::string& path) {
   return ::unlink(path.c_str()) == 0 ? 0 : errno;
+}
+
+wal_space segment_disk::space(const std::string& path) {
+  return measure_disk(path);
 }
 
 failure disk_failure(const std::string& file, const std::string& action, int error) {

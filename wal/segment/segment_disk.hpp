@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kommander/result.hpp"
+#include "kommander/wal.hpp"
 
 namespace kommander {
 
@@ -70,6 +71,9 @@ public:
 
   virtual int rename(const std::string& from, const std::string& to);
   virtual int remove(const std::string& path);
+
+  /// Measures the file system of a directory.
+  virtual wal_space space(const std::string& path);
 };
 
 /// Returns the error for a failed call, with the file and the reason.

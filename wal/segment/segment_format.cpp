@@ -40,7 +40,7 @@ bool is_known(std::uint8_t tag) noexcept {
 std::string encode(const header& segment) {
   std::string out{magic};
   byte_writer writer{out};
-  for (auto number : {segment.log, segment.generation, segment.first, segment.oldest})
+  for (auto number : {segment.log, segment.generation, segment.first, segment.oldest, segment.size})
     writer.put_fixed64(number);
   writer.put_fixed64(XXH3_64bits(out.data(), out.size()));
   return out;
@@ -52,7 +52,8 @@ std::optional<header> decode_header(std::string_view file) {
       || number_at(file, checked) != XXH3_64bits(file.data(), checked))
     return std::nullopt;
   auto at = magic.size();
-  return header{number_at(file, at), number_at(file, at + 8), number_at(file, at + 16), number_at(file, at + 24)};
+  return header{number_at(file, at), number_at(file, at + 8), number_at(file, at + 16), number_at(file, at + 24),
+                number_at(file, at + 32)};
 }
 
 std::string_view version_of(std::string_view file) {

@@ -8,6 +8,7 @@
 ///                generation                  8 bytes: number of the segment, from 1 without gaps
 ///                first                       8 bytes: sequence of its first batch
 ///                oldest                      8 bytes: lowest generation that the log still needed
+///                size                        8 bytes: size of the file
 ///                XXH3-64 of the above        8 bytes
 ///   batch     := head directory records pad  begins at a multiple of 8; padded with zeros
 ///   head      := XXH3-64 of the rest of the head, with the seed `place`   8 bytes
@@ -44,7 +45,7 @@
 
 namespace kommander::segment_format {
 
-inline constexpr std::size_t header_bytes = 64;
+inline constexpr std::size_t header_bytes = 72;
 inline constexpr std::size_t head_bytes = 32;
 inline constexpr std::size_t alignment = 8;
 /// Maximum size of a batch without its head. Positions in a file have 32 bits.
@@ -55,6 +56,7 @@ struct header {
   std::uint64_t generation = 0;
   std::uint64_t first = 0;
   std::uint64_t oldest = 0;
+  std::uint64_t size = 0;
 };
 
 std::string encode(const header& segment);

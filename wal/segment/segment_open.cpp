@@ -115,6 +115,8 @@ result<done> segment_log::open_store(const segment_wal_options& options, std::sh
                      "the log in '" + path_ + "' is damaged: file '" + name + "' at offset 0: its content is invalid"};
     store_ = std::make_unique<segment_store>(path_, mark.log, options, std::move(disk));
     auto loaded = store_->load();
+    if (loaded)
+      loaded = mark_.open(path_, {false, store_->last_batch(), store_->shortened_file()});
     return loaded ? sync_directory(path_) : loaded; // a killed process may have left the name of the mark unsynced
   }
   if (auto removed = remove_unfinished_segments(*disk, path_); !removed)
@@ -123,6 +125,8 @@ result<done> segment_log::open_store(const segment_wal_options& options, std::sh
   store_ = std::make_unique<segment_store>(path_, id, options, disk);
   if (auto created = store_->create(); !created)
     return created;
+  if (auto opened = mark_.open(path_, {.is_new = true}); !opened)
+    return opened;
   if (auto marked = write_mark(*disk, name, id); !marked)
     return marked;
   return sync_directory(path_);

@@ -8,6 +8,7 @@
 #include <optional>
 #include <thread>
 
+#include "actors/common/disk_space.hpp"
 #include "actors/common/log.hpp"
 #include "wal/directory.hpp"
 
@@ -37,6 +38,14 @@ constexpr std::uint64_t read_bytes_min = std::uint64_t{1} << 20;
 /// Size of a new file for the first segment after a start. It is no larger than the records that the batches of a start move
 /// out of the oldest segment, so repeated starts do not fill the disk.
 constexpr std::uint64_t first_bytes = std::uint64_t{256} << 10;
+
+/// A new file, and all spare files together, take at most this part of the free space. Other users of the disk, such as
+/// the state machine, then see it fill in small steps.
+constexpr std::uint64_t free_space_parts = 8;
+
+/// Bytes that one batch of `reclaim` moves, and the maximum number of these batches. Other writes wait for them.
+constexpr std::uint64_t reclaimed_bytes_min = std::uint64_t{4} << 20;
+constexpr int reclaiming_batches_max = 64;
 
 /// Memory that a batch keeps for the next one.
 constexpr std::size_t kept_memory_max = std::size_t{16} << 20;
@@ -101,6 +110,17 @@ result<done> segment_store::load() {
   return done{};
 }
 
+/// A crash may leave the block with the header of a new file without the file's size. The first batch follows their sync.
+std::string segment_store::shortened_file() const {
+  constexpr std::uint64_t block_bytes = 4096;
+  const auto& newest = *segments_.back();
+  if (newest.size >= newest.header.size || (newest.size <= block_bytes && newest.end == header_bytes))
+    return {};
+  const auto& name = newest.file->path();
+  return "its file '" + name.substr(name.rfind('/') + 1) + "' has " + std::to_string(newest.size) + " of "
+         + std::to_string(newest.header.size) + " bytes";
+}
+
 // -- writing --------------------------------------------------------------------------------------------------------
 
 result<done> segment_store::commit(segment_batch& batch) {
@@ -128,6 +148,7 @@ result<done> segment_store::commit(segment_batch& batch) {
     ++next_sequence_;
     release_segments();
   }
+  room_ = active_->size - active_->end + unused_bytes();
   if (!std::exchange(copied_damage_, false))
     return done{};
   // A start would take a last batch with a damaged record for an incomplete write. A batch behind it proves the opposite.
@@ -178,7 +199,7 @@ result<done> segment_store::start_segment(std::uint64_t batch_size) {
   auto& next = **file;
   auto number = segments_.empty() ? 1 : segments_.back()->header.generation + 1;
   auto oldest = segments_.empty() ? number : segments_.front()->header.generation;
-  next.header = {log_, number, next_sequence_, oldest};
+  next.header = {log_, number, next_sequence_, oldest, next.size};
   next.salt = segment_format::salt_of(log_, number);
   next.end = header_bytes;
   auto text = encode(next.header);
@@ -205,8 +226,13 @@ result<segment_ptr> segment_store::take_file(std::uint64_t size) {
   auto fits = [&](const segment_ptr& x) { return x.use_count() == 1 && x->size == wanted; };
   auto is_first = !std::exchange(has_started_, true);
   auto unused = std::ranges::find_if(unused_, fits);
-  if (unused == unused_.end())
-    return create_file(is_first ? std::max(size, std::min(first_bytes, options_.segment_bytes)) : wanted);
+  auto disk = disk_->space(path_);
+  auto share = disk.disk_bytes == 0 ? UINT64_MAX : disk.free_bytes / free_space_parts / first_bytes * first_bytes;
+  auto new_bytes = std::min<std::uint64_t>(is_first ? first_bytes : std::max(share, first_bytes), options_.segment_bytes);
+  new_bytes = std::max(new_bytes, size);
+  // After `reclaim`, a large file must go back to the file system. On a full disk, it is the only place for the header.
+  if (unused == unused_.end() || (reclaims_ && disk.free_bytes >= 2 * new_bytes))
+    return create_file(new_bytes);
   auto found = std::move(*unused);
   unused_.erase(unused);
   return found;
@@ -255,10 +281,12 @@ void segment_store::release_segments() {
 /// Removes files that the header of the newest segment no longer needs.
 void segment_store::remove_spare_files() {
   std::size_t kept = 0;
+  auto disk = disk_->space(path_);
+  auto kept_max = is_tight(disk) ? disk.free_bytes / free_space_parts / options_.segment_bytes : spare_files_max;
   std::erase_if(unused_, [&](const segment_ptr& x) {
     if (x->header.generation >= active_->header.oldest)
       return false;
-    if (x->size == options_.segment_bytes && ++kept <= spare_files_max)
+    if (x->size == options_.segment_bytes && ++kept <= std::min<std::uint64_t>(kept_max, spare_files_max))
       return false;
     return disk_->remove(x->file->path()) == 0;
   });
@@ -266,11 +294,58 @@ void segment_store::remove_spare_files() {
 
 // -- cleaning -------------------------------------------------------------------------------------------------------
 
+wal_space segment_store::space() const {
+  auto found = disk_->space(path_);
+  found.room_bytes += room_;
+  return found;
+}
+
+std::uint64_t segment_store::unused_bytes() const noexcept {
+  std::uint64_t sum = 0;
+  for (const auto& file : unused_)
+    sum += file->size;
+  return sum;
+}
+
+/// Without this, files would shrink only with later writes, and a node with a full disk refuses them.
+result<done> segment_store::reclaim() {
+  auto disk = disk_->space(path_);
+  if (!is_tight(disk))
+    return done{};
+  std::uint64_t used = 0;
+  for (const auto& next : segments_)
+    used += next == active_ ? next->end : next->size;
+  auto live = index_.live_bytes();
+  auto moves = used >= live + std::max(worthwhile_bytes(disk), live / 4);
+  reclaims_ = true;
+  auto outcome = moves ? start_small_segment() : done{};
+  auto first_new = segments_.back()->header.generation;
+  for (auto i = 0; moves && outcome && i < reclaiming_batches_max; ++i) {
+    auto oldest = segments_.front()->header.generation;
+    if (oldest >= first_new || index_.live_bytes(oldest) > disk_->space(path_).free_bytes / 2)
+      break;
+    segment_batch only_old_records;
+    outcome = commit(only_old_records);
+  }
+  if (outcome && unused_bytes() >= worthwhile_bytes(disk))
+    outcome = start_small_segment(); // its header no longer refers to the unused files
+  reclaims_ = false;
+  return has_failed_ ? outcome : done{};
+}
+
+result<done> segment_store::start_small_segment() {
+  has_started_ = false;
+  auto started = start_segment(0);
+  if (started)
+    room_ = active_->size - active_->end + unused_bytes();
+  return started;
+}
+
 bool segment_store::needs_cleaning() const {
   if (segments_.size() < 2 || segments_.front() == active_)
     return false;
   auto few = std::min<std::uint64_t>(copied_bytes_min, options_.segment_bytes / 16);
-  if (index_.live_bytes(segments_.front()->header.generation) <= few)
+  if (reclaims_ || index_.live_bytes(segments_.front()->header.generation) <= few)
     return true;
   std::uint64_t used = 0;
   for (const auto& next : segments_)
@@ -289,8 +364,8 @@ void segment_store::add_old_records(segment_batch& batch) {
     cleaned_generation_ = oldest.header.generation;
     cleaned_up_to_ = header_bytes;
   }
-  auto copied_max = copied_bytes_min + 2 * batch.records.size();
-  auto read_max = read_bytes_min + 4 * batch.records.size();
+  auto copied_max = reclaims_ ? reclaimed_bytes_min : copied_bytes_min + 2 * batch.records.size();
+  auto read_max = reclaims_ ? 4 * reclaimed_bytes_min : read_bytes_min + 4 * batch.records.size();
   segment_batch copies;
   std::optional<file_window> window;
   for (std::uint64_t scanned = 0; scanned < read_max && copies.records.size() < copied_max;) {

@@ -63,6 +63,20 @@ public:
   /// batch can succeed.
   result<done> commit(segment_batch& batch);
 
+  /// Returns the space of removed records to the file system, if the disk is tight. The same thread as for `commit`.
+  result<done> reclaim();
+
+  /// Any thread may call it.
+  [[nodiscard]] wal_space space() const;
+
+  /// Returns the number of the last durable batch. Only for the writing thread.
+  [[nodiscard]] std::uint64_t last_batch() const noexcept {
+    return next_sequence_ - 1;
+  }
+
+  /// Describes the newest file if it is shorter than its header says. Empty: it is complete. Call it after `load`.
+  [[nodiscard]] std::string shortened_file() const;
+
   /// True if the content of the disk is uncertain.
   [[nodiscard]] bool has_failed() const noexcept {
     return has_failed_;
@@ -93,6 +107,8 @@ private:
   // -- cleaning -----------------------------------------------------------------------------------------------------
 
   [[nodiscard]] bool needs_cleaning() const;
+  result<done> start_small_segment();
+  [[nodiscard]] std::uint64_t unused_bytes() const noexcept;
   void add_old_records(segment_batch& batch);
   bool copy_batch(file_window& from, const segment& oldest, segment_batch& into);
 
@@ -118,6 +134,8 @@ private:
   std::uint64_t next_file_ = 1;
   std::uint64_t cleaned_generation_ = 0; ///< Segment that is being cleaned.
   std::uint64_t cleaned_up_to_ = 0;      ///< Position in it. All valid records before it are stored again.
+  bool reclaims_ = false;                ///< True while `reclaim` moves records.
+  std::atomic<std::uint64_t> room_{0};   ///< Space in the files for further batches, as of the last batch.
   std::atomic<bool> has_failed_{false};
   bool has_started_ = true;    ///< False until the first segment after the log was opened.
   bool copied_damage_ = false; ///< True if the next batch has a damaged record of an old segment.

@@ -87,11 +87,20 @@ result<done> segment_log::stage(const partition_write& part, log_tail& tail) {
   return done{};
 }
 
-result<done> segment_log::commit() {
+result<done> segment_log::commit(bool is_value) {
   if (auto running = check_running(); !running)
     return running;
   auto committed = store_->commit(batch_);
-  return committed || !store_->has_failed() ? committed : stop(committed.error());
+  if (committed)
+    return mark(store_->last_batch(), is_value);
+  return !store_->has_failed() ? committed : stop(committed.error());
+}
+
+result<done> segment_log::commit_removal() {
+  if (auto committed = commit(); !committed)
+    return committed;
+  auto reclaimed = store_->reclaim();
+  return reclaimed ? reclaimed : stop(reclaimed.error());
 }
 
 result<done> segment_log::store_boundary(partition_id partition, log_position boundary, bool is_last) {
@@ -100,7 +109,7 @@ result<done> segment_log::store_boundary(partition_id partition, log_position bo
   put_boundary(batch_, partition, boundary);
   if (is_last)
     batch_.put(of_partition(action::forget_commit, partition)); // everything up to the boundary is committed
-  return commit();
+  return commit_removal();
 }
 
 result<done> segment_log::drop(partition_id partition) {
@@ -108,7 +117,7 @@ result<done> segment_log::drop(partition_id partition) {
     std::lock_guard guard{writing_};
     batch_.clear();
     batch_.put(of_partition(action::drop, partition));
-    auto dropped = commit();
+    auto dropped = commit_removal();
     if (dropped)
       remember(partition, {});
     return dropped;
@@ -121,7 +130,7 @@ result<done> segment_log::set_metadata(const std::string& key, const std::string
     batch_.clear();
     batch_.put({action::metadata, {}, {}, key, 0},
                [&](std::string& out) { wal_record::encode_metadata(out, key, value); });
-    return commit();
+    return commit(true);
   });
 }
 

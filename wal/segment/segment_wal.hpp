@@ -25,6 +25,10 @@ public:
   result<done> drop(partition_id partition) override;
   result<done> set_metadata(const std::string& key, const std::string& value) override;
 
+  wal_space space() override {
+    return store_->space();
+  }
+
   [[nodiscard]] duration sync_time() const noexcept override {
     return store_->sync_time();
   }
@@ -39,7 +43,10 @@ private:
   result<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
 
   /// Makes the batch durable. After a failure with an uncertain result, the log accepts no further batch.
-  result<done> commit();
+  result<done> commit(bool is_value = false);
+
+  /// The same for a batch that removes records. A tight disk then gets their space back.
+  result<done> commit_removal();
 
   record_access access_to(partition_id) override {
     return {store_.get(), {}};

@@ -238,6 +238,13 @@ void sqlite_database::erase(const wal_keys::range& keys) {
   change(erase_range_, keys.from, keys.to);
 }
 
+std::uint64_t sqlite_database::unused_bytes() {
+  auto asked = compile("SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size");
+  if (!asked || sqlite3_step(asked->get()) != SQLITE_ROW)
+    return 0;
+  return static_cast<std::uint64_t>(sqlite3_column_int64(asked->get(), 0));
+}
+
 std::int64_t sqlite_database::changes() const noexcept {
   return sqlite3_total_changes64(database_.get());
 }

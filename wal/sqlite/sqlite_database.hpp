@@ -42,6 +42,9 @@ public:
   /// Returns the number of changed records since the database was opened.
   [[nodiscard]] std::int64_t changes() const noexcept;
 
+  /// Returns the size of the pages that SQLite uses again before the file grows. 0 after an error.
+  [[nodiscard]] std::uint64_t unused_bytes();
+
   // -- reading ------------------------------------------------------------------------------------------------------
 
   result<std::optional<bytes>> get(std::string_view key) override;

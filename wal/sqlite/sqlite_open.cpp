@@ -1,4 +1,5 @@
 // Opens the SQLite log: directory, shards, and format version.
+#include <charconv>
 #include <filesystem>
 
 #include "wal/format/record.hpp"
@@ -51,6 +52,7 @@ result<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const sql
 result<done> sqlite_log::open_shards(const sqlite_wal_options& options, const char* vfs) {
   std::error_code ignored;
   auto is_new = true;
+  auto has_files = !adapter_in(path_).empty(); // an emptied file looks new, but its mark knows better
   if (std::filesystem::exists(file_of(path_, 0), ignored)) {
     auto first = sqlite_database::open(file_of(path_, 0), sqlite_database::access::write, options.sync_writes, vfs);
     if (!first)
@@ -71,6 +73,8 @@ result<done> sqlite_log::open_shards(const sqlite_wal_options& options, const ch
   for (auto i = options.shards; i > 0; --i)
     if (auto opened = open_shard(i - 1, options, is_new, vfs); !opened)
       return opened;
+  if (auto marked = mark_.open(path_, {!has_files, transactions_.load(), {}, options.shards == 1}); !marked)
+    return marked;
   return is_new ? sync_directory(path_) : done{};
 }
 
@@ -83,6 +87,12 @@ result<done> sqlite_log::open_shard(std::uint32_t number, const sqlite_wal_optio
   auto name = std::to_string(number) + " of " + std::to_string(options.shards);
   if (auto checked = check_format(**writing, file, name, is_new); !checked)
     return checked;
+  auto stored = (*writing)->get(wal_keys::of_metadata(transactions_name));
+  if (!stored)
+    return stored.error();
+  auto digits = *stored ? (*stored)->view() : std::string_view{"0"};
+  std::from_chars(digits.data(), digits.data() + digits.size(), shards_[number]->transactions);
+  transactions_ += shards_[number]->transactions;
   auto reading = sqlite_database::open(file, sqlite_database::access::read, options.sync_writes, vfs);
   if (!reading)
     return reading.error();

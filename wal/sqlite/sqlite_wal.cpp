@@ -1,5 +1,6 @@
 #include "wal/sqlite/sqlite_wal.hpp"
 
+#include "actors/common/disk_space.hpp"
 #include "wal/format/record.hpp"
 
 namespace kommander {
@@ -150,7 +151,7 @@ result<done> sqlite_log::store(sqlite_database& into, const checked_write& check
   return erase_compacted(into, partition, checked.after.boundary, 2 * part.entries.size() + 100);
 }
 
-result<done> sqlite_log::commit(shard& in, const work& changes, bool counts) {
+result<done> sqlite_log::commit(shard& in, const work& changes, bool counts, bool is_value) {
   std::lock_guard writer{in.writing};
   if (auto running = check_running(); !running)
     return running;
@@ -158,24 +159,52 @@ result<done> sqlite_log::commit(shard& in, const work& changes, bool counts) {
   auto committed = in.writer->begin();
   if (committed)
     committed = changes(*in.writer);
+  auto has_changes = in.writer->changes() != before;
+  if (committed && has_changes)
+    in.writer->put(wal_keys::of_metadata(transactions_name), std::to_string(in.transactions + 1));
   if (committed)
     committed = in.writer->commit();
   if (!committed) {
     in.writer->rollback();
     return stop(committed.error());
   }
-  if (counts && in.writer->changes() != before)
+  if (!has_changes)
+    return done{};
+  if (counts)
     syncs_.fetch_add(1, std::memory_order_relaxed);
-  return done{};
+  ++in.transactions;
+  return mark(++transactions_, is_value);
 }
 
 result<done> sqlite_log::store_boundary(partition_id partition, log_position boundary, bool is_last) {
-  return commit(shard_of(partition), [&](sqlite_database& into) {
+  auto committed = commit(shard_of(partition), [&](sqlite_database& into) {
     auto stored = put_boundary(into, partition, boundary);
     if (is_last)
       into.erase(wal_keys::key{tag::commit, partition}.view()); // everything up to the boundary is committed
     return stored;
   });
+  // Later writes erase the rest, but a node with a full disk refuses them. Small transactions need little space.
+  auto has_rest = committed && is_tight(measure_disk(path_));
+  while (committed && has_rest)
+    committed = commit(shard_of(partition), [&](sqlite_database& into) {
+      auto before = into.changes();
+      auto erased = erase_compacted(into, partition, boundary.index, compacted_entries_max);
+      has_rest = into.changes() != before;
+      return erased;
+    });
+  return committed;
+}
+
+/// A file never shrinks, and its unused pages serve only its own partitions. So the shard with the fewest counts.
+wal_space sqlite_log::space() {
+  auto found = measure_disk(path_);
+  auto unused = UINT64_MAX;
+  for (const auto& each : shards_) {
+    std::lock_guard guard{each->reading};
+    unused = std::min(unused, each->reader->unused_bytes());
+  }
+  found.room_bytes += unused * shards_.size();
+  return found;
 }
 
 result<done> sqlite_log::drop(partition_id partition) {
@@ -197,10 +226,11 @@ result<done> sqlite_log::set_metadata(const std::string& key, const std::string&
   return guarded([&]() -> result<done> {
     std::string record;
     wal_record::encode_metadata(record, key, value);
-    return commit(*shards_.front(), [&](sqlite_database& into) {
+    auto put = [&](sqlite_database& into) {
       into.put(wal_keys::of_metadata(key), record);
       return done{};
-    });
+    };
+    return commit(*shards_.front(), put, false, true);
   });
 }
 

@@ -31,12 +31,14 @@ public:
   result<done> write(std::span<const partition_write> writes) override;
   result<done> drop(partition_id partition) override;
   result<done> set_metadata(const std::string& key, const std::string& value) override;
+  wal_space space() override;
 
 private:
   /// One file with a connection for writes and one for reads, so that reads do not wait for syncs.
   struct shard {
     std::mutex writing;
     std::unique_ptr<sqlite_database> writer;
+    std::uint64_t transactions = 0; ///< Number of its transactions with changes. Each one stores it.
     std::mutex reading;
     std::unique_ptr<sqlite_database> reader;
   };
@@ -55,10 +57,13 @@ private:
   result<done> open_shard(std::uint32_t number, const sqlite_wal_options& options, bool is_new, const char* vfs);
   result<done> check_format(sqlite_database& database, const std::string& file, const std::string& name, bool is_new);
 
+  /// Name of the value with `shard::transactions`, in plain text.
+  static constexpr const char* transactions_name = "kommander.transactions";
+
   using work = std::function<result<done>(sqlite_database&)>;
 
   /// Runs `changes` in one transaction of `in`. After a failure, no shard accepts further writes.
-  result<done> commit(shard& in, const work& changes, bool counts = false);
+  result<done> commit(shard& in, const work& changes, bool counts = false, bool is_value = false);
   result<std::map<std::size_t, std::vector<checked_write>>> check(std::span<const partition_write> writes);
   static result<done> store(sqlite_database& into, const checked_write& checked);
   result<done> store_boundary(partition_id partition, log_position boundary, bool is_last) override;
@@ -74,6 +79,7 @@ private:
 
   directory_lock lock_;
   std::vector<std::unique_ptr<shard>> shards_;
+  std::atomic<std::uint64_t> transactions_{0}; ///< Sum of the durable ones of all shards.
 };
 
 } // namespace kommander

@@ -1,0 +1,89 @@
+/// The state of a node's disks. The actors that may block measure it, and all others read it. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace kommander {
+
+/// Room on the fullest disk of a node.
+enum class disk_level : std::uint8_t {
+  ample,
+  low,  ///< Less than twice the reserve. Logs are compacted early, and keep no entries for followers.
+  full, ///< Less than the reserve. The node refuses proposals.
+};
+
+struct disk_facts {
+  disk_level level = disk_level::ample;
+  std::uint64_t disk_bytes = 0; ///< Size of the log's file system. 0: unknown.
+  std::uint64_t free_bytes = 0; ///< Free space of that file system.
+  std::string shortage;         ///< Sentence on the full disk. Empty unless the level is `full`.
+  bool machine_is_full = false; ///< True if the disk of a state machine is full.
+};
+
+class disk_state {
+public:
+  /// True if the level is `low` or `full`.
+  [[nodiscard]] bool is_low() const noexcept {
+    return level_.load(std::memory_order_relaxed) != disk_level::ample;
+  }
+
+  [[nodiscard]] bool is_full() const noexcept {
+    return level_.load(std::memory_order_relaxed) == disk_level::full;
+  }
+
+  [[nodiscard]] disk_facts facts() const {
+    std::lock_guard guard{mutex_};
+    return facts_;
+  }
+
+  void set(disk_facts facts) {
+    std::lock_guard guard{mutex_};
+    if (level_.exchange(facts.level) < facts.level)
+      has_worsened_ = true;
+    facts_ = std::move(facts);
+  }
+
+  /// True once after the level has risen.
+  bool has_worsened() noexcept {
+    return has_worsened_.exchange(false);
+  }
+
+  /// Returns the reason why the log refuses all writes until the next start. Empty: it does not.
+  [[nodiscard]] std::string log_failure() const {
+    std::lock_guard guard{mutex_};
+    return log_failure_;
+  }
+
+  /// The first reason stays.
+  void note_log_failure(const std::string& reason) {
+    std::lock_guard guard{mutex_};
+    if (log_failure_.empty())
+      log_failure_ = reason;
+  }
+
+  /// Returns the directories of the state machines.
+  [[nodiscard]] std::set<std::string> directories() const {
+    std::lock_guard guard{mutex_};
+    return directories_;
+  }
+
+  void watch(const std::string& directory) {
+    std::lock_guard guard{mutex_};
+    directories_.insert(directory);
+  }
+
+private:
+  std::atomic<disk_level> level_{disk_level::ample};
+  std::atomic<bool> has_worsened_{false};
+  mutable std::mutex mutex_;
+  disk_facts facts_;
+  std::string log_failure_;
+  std::set<std::string> directories_;
+};
+
+} // namespace kommander

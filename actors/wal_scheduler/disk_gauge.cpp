@@ -1,0 +1,90 @@
+#include "actors/wal_scheduler/disk_gauge.hpp"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "actors/common/disk_space.hpp"
+#include "actors/common/log.hpp"
+
+namespace kommander {
+
+namespace {
+
+constexpr std::chrono::milliseconds measure_interval{250};
+constexpr std::uint64_t measure_after_bytes = std::uint64_t{1} << 20;
+
+std::string rounded_size(std::uint64_t bytes) {
+  return bytes >= std::uint64_t{10} << 20 ? std::to_string(bytes >> 20) + " MiB" : std::to_string(bytes >> 10) + " KiB";
+}
+
+std::string disk_of(const char* owner, const wal_space& space) {
+  return std::string{"the disk of the "} + owner + (space.directory.empty() ? "" : " in '" + space.directory + "'");
+}
+
+} // namespace
+
+disk_facts judge_room(const wal_space& log, bool log_waits, std::span<const wal_space> machines,
+                      std::uint64_t reserve_bytes, disk_level before) {
+  disk_facts facts{disk_level::ample, log.disk_bytes, log.free_bytes, {}, false};
+  auto is_full = [&](const char* owner, const wal_space& space) {
+    auto reserve = std::min(reserve_bytes, space.disk_bytes / 10);
+    auto needed = before == disk_level::full ? reserve + reserve / 4 : reserve;
+    if (space.room_bytes < 2 * reserve)
+      facts.level = std::max(facts.level, disk_level::low);
+    if (space.room_bytes >= needed)
+      return false;
+    facts.level = disk_level::full;
+    facts.shortage = disk_of(owner, space) + " has room for " + rounded_size(space.room_bytes) + ", but needs "
+                     + rounded_size(reserve + reserve / 4) + " (disk_reserve_bytes)";
+    return true;
+  };
+  is_full("log", log);
+  for (const auto& space : machines)
+    facts.machine_is_full = is_full("state machine", space) || facts.machine_is_full;
+  if (log_waits && facts.level != disk_level::full) {
+    facts.level = disk_level::full;
+    facts.shortage = disk_of("log", log) + " or its quota has no space for a write";
+  }
+  return facts;
+}
+
+void disk_gauge::measure() {
+  std::vector<wal_space> machines;
+  for (const auto& directory : state_->directories())
+    machines.push_back(measure_disk(directory));
+  std::lock_guard guard{measuring_};
+  machines_ = std::move(machines);
+  judge();
+  is_asked_ = false;
+}
+
+void disk_gauge::judge() {
+  auto log = log_.lock();
+  if (!log)
+    return;
+  written_ = 0;
+  auto before = state_->facts().level;
+  auto facts = judge_room(log->space(), log->waits_for_space(), machines_, reserve_bytes_, before);
+  if (facts.level == disk_level::full && before != disk_level::full)
+    component_logger("wal")->warn("this node refuses proposals: {}. Free space, or enlarge the disk", facts.shortage);
+  else if (facts.level != disk_level::full && before == disk_level::full)
+    component_logger("wal")->info("the disks have room again, and this node accepts proposals");
+  state_->set(std::move(facts));
+}
+
+void disk_gauge::wrote(std::uint64_t bytes) {
+  if (written_.fetch_add(bytes, std::memory_order_relaxed) + bytes < measure_after_bytes)
+    return;
+  std::lock_guard guard{measuring_};
+  judge();
+}
+
+bool disk_gauge::ask(time_point now) noexcept {
+  if (now < due_ || is_asked_.exchange(true))
+    return false;
+  due_ = now + measure_interval;
+  return true;
+}
+
+} // namespace kommander
