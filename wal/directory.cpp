@@ -23,6 +23,12 @@ failure unusable(const std::string& path, const std::string& why) {
   return {status::storage_failed, "the data directory '" + path + "' cannot be used: " + why};
 }
 
+/// Also for a path that ends with a slash.
+std::filesystem::path parent_of(const std::string& path, std::error_code& error) {
+  auto own = std::filesystem::absolute(path, error);
+  return (own.has_filename() ? own : own.parent_path()).parent_path();
+}
+
 } // namespace
 
 result<done> prepare_directory(const std::string& path) {
@@ -31,7 +37,7 @@ result<done> prepare_directory(const std::string& path) {
   if (path.empty())
     return bad("the path is empty");
   std::error_code error;
-  auto parent = std::filesystem::absolute(path, error).parent_path();
+  auto parent = parent_of(path, error);
   if (!error)
     std::filesystem::create_directories(parent, error);
   if (error)
@@ -80,7 +86,8 @@ result<done> refuse_other_log(const std::string& path, std::string_view adapter)
 }
 
 result<done> sync_directory(const std::string& path) {
-  for (const auto& directory : {path, std::filesystem::absolute(path).parent_path().string()}) {
+  std::error_code ignored;
+  for (const auto& directory : {path, parent_of(path, ignored).string()}) {
     auto file = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (file < 0)
       continue; // a parent without read permission

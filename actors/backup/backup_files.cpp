@@ -1,5 +1,6 @@
 #include "actors/backup/backup_files.hpp"
 
+#include <algorithm>
 #include <array>
 #include <filesystem>
 
@@ -17,6 +18,26 @@ failure damaged_file(const std::string& path, const std::string& why) {
   return {status::storage_failed, path + " is damaged: " + why + ". Use another backup"};
 }
 
+/// Limits for a crafted backup: the largest record of a log, its line in base64, and an index far from an overflow.
+constexpr std::size_t library_bytes_max = std::size_t{1} << 30;
+constexpr std::size_t line_bytes_max = std::size_t{3} << 29;
+constexpr log_index restored_index_max{std::uint64_t{1} << 62};
+
+/// Reads up to a line break. It stops early at the limit and within a hole of the file, so that `line` is invalid.
+bool read_line(std::ifstream& file, std::string& line) {
+  std::array<char, std::size_t{1} << 14> piece;
+  line.clear();
+  while (file.getline(piece.data(), piece.size()), file.gcount() > 0) {
+    auto is_cut = file.fail() && !file.eof() && !file.bad();
+    std::string_view part{piece.data(), static_cast<std::size_t>(file.gcount()) - (file.good() ? 1 : 0)};
+    line += part;
+    if (!is_cut || line.size() > line_bytes_max || part.find('\0') != std::string_view::npos)
+      return true;
+    file.clear();
+  }
+  return !line.empty();
+}
+
 } // namespace
 
 std::string state_file_of(const std::string& folder, partition_id id) {
@@ -27,10 +48,24 @@ std::string log_file_of(const std::string& folder, partition_id id) {
   return (std::filesystem::path{folder} / ("partition-" + to_string(id) + ".log")).string();
 }
 
-result<file_digest> digest_of(const std::string& path) {
-  std::ifstream file{path, std::ios::binary};
-  if (!file)
+result<std::ifstream> open_regular(const std::string& path) {
+  std::error_code error;
+  auto kind = std::filesystem::status(path, error);
+  if (!error && !std::filesystem::is_regular_file(kind))
+    return damaged_file(path, "it is no regular file");
+  std::ifstream file;
+  if (!error)
+    file.open(path, std::ios::binary);
+  if (!file.is_open())
     return failure{status::storage_failed, "the backup is incomplete: " + path + " cannot be read"};
+  return file;
+}
+
+result<file_digest> digest_of(const std::string& path) {
+  auto opened = open_regular(path);
+  if (!opened)
+    return opened.error();
+  auto& file = *opened;
   running_digest digest;
   std::uint64_t total = 0;
   std::array<char, std::size_t{1} << 16> buffer;
@@ -45,24 +80,27 @@ result<file_digest> digest_of(const std::string& path) {
 }
 
 result<std::optional<state_file>> state_file::open(const std::string& path) {
-  std::error_code missing;
-  auto size = std::filesystem::file_size(path, missing);
-  if (missing)
+  std::error_code error;
+  if (!std::filesystem::exists(path, error) && !error)
     return std::optional<state_file>{};
+  auto opened = open_regular(path);
+  if (!opened)
+    return opened.error();
+  auto size = std::filesystem::file_size(path, error);
   state_file found;
   found.path_ = path;
-  found.file_.open(path, std::ios::binary);
+  found.file_ = std::move(*opened);
   std::array<char, length_bytes> head{};
   found.file_.read(head.data(), head.size());
   std::size_t length = 0;
   for (std::size_t i = 0; i < head.size(); ++i)
     length |= std::size_t{static_cast<std::uint8_t>(head[i])} << (8 * i);
-  if (!found.file_ || length > size - length_bytes)
+  if (error || !found.file_ || length > std::min<std::uint64_t>(size - length_bytes, library_bytes_max))
     return damaged_file(path, "it ends within the library's state");
   std::string content(length, '\0');
   found.file_.read(content.data(), static_cast<std::streamsize>(length));
   auto library = found.file_ ? replicated_state::decode(bytes{std::move(content)}) : std::nullopt;
-  if (!library)
+  if (!library || library->index() > restored_index_max)
     return damaged_file(path, "the library's state in it is invalid, or of another version of the library");
   found.library = std::move(*library);
   found.machine_bytes = size - length_bytes - length;
@@ -79,11 +117,11 @@ result<bytes> state_file::read(std::size_t bytes_max) {
 }
 
 result<done> read_log_file(const std::string& path, log_index first, const std::function<result<done>(entry&&)>& take) {
-  std::ifstream file{path, std::ios::binary};
+  auto file = open_regular(path);
   if (!file)
-    return failure{status::storage_failed, "the backup is incomplete: " + path + " cannot be read"};
+    return file.error();
   std::size_t number = 0;
-  for (std::string line; std::getline(file, line);) {
+  for (std::string line; read_line(*file, line);) {
     ++number;
     if (line.empty())
       continue; // keeps an idle connection alive
@@ -97,6 +135,8 @@ result<done> read_log_file(const std::string& path, log_index first, const std::
     if (auto taken = take(std::move(*next)); !taken)
       return taken;
   }
+  if (!file->eof())
+    return damaged_file(path, "it cannot be read after line " + std::to_string(number));
   return done{};
 }
 

@@ -20,6 +20,9 @@ struct file_digest {
   friend bool operator==(const file_digest&, const file_digest&) = default;
 };
 
+/// Opens a regular file. A pipe would block, and a device may never end.
+result<std::ifstream> open_regular(const std::string& path);
+
 result<file_digest> digest_of(const std::string& path);
 
 /// The exported state of a partition: the library's state, and the data of the state machine behind it.

@@ -9,10 +9,12 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <map>
 
 #include <nlohmann/json.hpp>
 
 #include "actors/backup/backup_files.hpp"
+#include "actors/common/entry_line.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/running_digest.hpp"
 #include "actors/node/hosted_record.hpp"
@@ -24,6 +26,11 @@ namespace {
 using json = nlohmann::ordered_json;
 
 constexpr int folder_format = 1;
+
+/// Limits of a manifest. They suffice for more than 100,000 partitions.
+constexpr std::uint64_t manifest_bytes_max = std::uint64_t{64} << 20;
+constexpr std::size_t manifest_depth_max = 8;
+constexpr std::size_t manifest_values_max = 2'000'000;
 
 failure take_again(const std::string& why) {
   return {status::errored, "the backup is not usable: " + why + ". Take it again"};
@@ -169,19 +176,72 @@ result<done> write_manifest(const std::string& folder, const json& content) {
   return synced(folder);
 }
 
-result<json> read_manifest(const std::string& folder) {
+/// Checked content of a manifest.
+struct manifest {
+  std::uint64_t milliseconds = 0;
+  std::map<std::string, file_digest> files; ///< By path.
+};
+
+/// True for the names of a backup's files. Others could lead out of the folder.
+bool is_file_name(const std::string& name) {
+  constexpr std::string_view begin = "partition-";
+  auto end = name.find_first_not_of("0123456789", begin.size());
+  return name.starts_with(begin) && end != std::string::npos
+         && (name.substr(end) == ".state" || name.substr(end) == ".log");
+}
+
+/// Unset: a field is missing, or has a wrong type or value.
+std::optional<manifest> manifest_of(const std::string& folder, json& content) {
+  if (!content["time_ms"].is_number_unsigned() || !content["files"].is_array())
+    return std::nullopt;
+  manifest found{content["time_ms"].get<std::uint64_t>(), {}};
+  if (found.milliseconds > hlc_timestamp{UINT64_MAX, 0}.milliseconds())
+    return std::nullopt;
+  for (auto& each : content["files"]) {
+    if (!each.is_object() || !each["file"].is_string() || !each["bytes"].is_number_unsigned()
+        || !each["xxh3"].is_string() || !is_file_name(each["file"].get<std::string>()))
+      return std::nullopt;
+    auto path = (std::filesystem::path{folder} / each["file"].get<std::string>()).string();
+    found.files[path] = {each["bytes"].get<std::uint64_t>(), each["xxh3"].get<std::string>()};
+  }
+  return found;
+}
+
+result<manifest> read_manifest(const std::string& folder) {
   auto path = manifest_path(folder);
-  std::ifstream file{path, std::ios::binary};
-  if (!file)
+  if (!std::filesystem::exists(path))
     return failure{status::storage_failed, "there is no " + path + ": the folder is no complete backup"};
-  auto all = json::parse(std::string{std::istreambuf_iterator<char>{file}, {}}, nullptr, false);
-  if (!all.is_object() || !all.contains("backup") || !all.contains("digest")
+  auto file = open_regular(path);
+  if (!file)
+    return file.error();
+  failure damaged{status::storage_failed, path + " is damaged. Use another backup"};
+  if (std::filesystem::file_size(path) > manifest_bytes_max)
+    return damaged;
+  std::string text{std::istreambuf_iterator<char>{*file}, {}};
+  if (!is_modest_json(text, manifest_depth_max, manifest_values_max))
+    return damaged;
+  auto all = json::parse(text, nullptr, false);
+  if (!all.is_object() || !all.contains("backup") || !all.contains("digest") || !all["backup"].is_object()
       || all["digest"] != manifest_digest(all["backup"]))
-    return failure{status::storage_failed, path + " is damaged. Use another backup"};
-  if (all["backup"]["format"] != folder_format)
-    return failure{status::storage_failed, path + " has format " + all["backup"]["format"].dump()
+    return damaged;
+  if (auto format = all["backup"]["format"]; format != folder_format)
+    return failure{status::storage_failed, path + " has format " + format.dump().substr(0, 20)
                                              + ", but this version reads only " + std::to_string(folder_format)};
-  return all["backup"];
+  auto found = manifest_of(folder, all["backup"]);
+  return found ? result<manifest>{std::move(*found)} : damaged;
+}
+
+result<done> check_file(const std::string& path, const file_digest& expected) {
+  std::error_code unknown;
+  if (auto size = std::filesystem::file_size(path, unknown); !unknown && size != expected.bytes)
+    return failure{status::storage_failed, path + " is damaged: it has " + std::to_string(size) + " bytes instead of "
+                                             + std::to_string(expected.bytes) + ". Use another backup"};
+  auto found = digest_of(path);
+  if (!found)
+    return found.error();
+  if (*found != expected)
+    return failure{status::storage_failed, path + " is damaged: its digest is wrong. Use another backup"};
+  return done{};
 }
 
 } // namespace
@@ -218,43 +278,45 @@ result<backup_content> read_backup(const std::string& folder, std::uint64_t mill
 }
 
 result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds) {
-  auto content = read_backup(folder, milliseconds);
-  if (!content)
-    return content.error();
-  auto manifest = describe(folder, content->report);
-  if (!manifest)
-    return manifest.error();
-  if (auto written = write_manifest(folder, *manifest); !written)
-    return written.error();
-  content->report.map = without_disks(std::move(content->report.map));
-  return std::move(content->report);
+  return without_exceptions(folder, [&]() -> result<backup_report> {
+    auto content = read_backup(folder, milliseconds);
+    if (!content)
+      return content.error();
+    auto described = describe(folder, content->report);
+    if (!described)
+      return described.error();
+    if (auto written = write_manifest(folder, *described); !written)
+      return written.error();
+    content->report.map = without_disks(std::move(content->report.map));
+    return std::move(content->report);
+  });
 }
 
 result<backup_report> check_backup(const std::string& folder) {
-  auto content = read_sealed_backup(folder);
-  if (!content)
-    return content.error();
-  content->report.map = without_disks(std::move(content->report.map));
-  return std::move(content->report);
+  return without_exceptions(folder, [&]() -> result<backup_report> {
+    auto content = read_sealed_backup(folder);
+    if (!content)
+      return content.error();
+    content->report.map = without_disks(std::move(content->report.map));
+    return std::move(content->report);
+  });
 }
 
 result<backup_content> read_sealed_backup(const std::string& folder) {
-  auto content = read_manifest(folder);
+  auto listed = read_manifest(folder);
+  if (!listed)
+    return listed.error();
+  for (const auto& [path, expected] : listed->files)
+    if (auto checked = check_file(path, expected); !checked)
+      return checked.error();
+  auto content = read_backup(folder, listed->milliseconds);
   if (!content)
-    return content.error();
-  for (const auto& expected : (*content)["files"]) {
-    auto path = (std::filesystem::path{folder} / expected["file"].get<std::string>()).string();
-    auto found = digest_of(path);
-    if (!found)
-      return found.error();
-    if (found->bytes != expected["bytes"])
-      return failure{status::storage_failed, path + " is damaged: it has " + std::to_string(found->bytes)
-                                               + " bytes instead of " + expected["bytes"].dump()
-                                               + ". Use another backup"};
-    if (expected["xxh3"] != nlohmann::ordered_json(found->hash))
-      return failure{status::storage_failed, path + " is damaged: its digest is wrong. Use another backup"};
-  }
-  return read_backup(folder, (*content)["time_ms"].get<std::uint64_t>());
+    return content;
+  for (const auto& each : content->report.partitions)
+    for (const auto& path : {state_file_of(folder, each.partition), log_file_of(folder, each.partition)})
+      if (std::filesystem::exists(path) && !listed->files.contains(path))
+        return failure{status::storage_failed, path + " is not in the manifest. Use another backup"};
+  return content;
 }
 
 } // namespace kommander

@@ -163,9 +163,7 @@ result<done> check_empty(wal& log) {
   return done{};
 }
 
-} // namespace
-
-result<backup_report> restore_offline(const wal_factory& factory, const restore_request& request) {
+result<backup_report> restore_all(const wal_factory& factory, const restore_request& request) {
   if (!request.node.id || request.node.address.host.empty())
     return invalid_argument("the first node needs a name or number, and the address of its Raft port");
   auto content = read_sealed_backup(request.folder);
@@ -181,6 +179,8 @@ result<backup_report> restore_offline(const wal_factory& factory, const restore_
   auto self = bind_node(**log, without_disk(request.node.id), std::nullopt, names);
   if (!self)
     return self.error();
+  if (auto marked = (*log)->set_metadata(node_id_key, incomplete_log); !marked)
+    return marked.error();
   map_restore founding;
   founding.founder.id = *self;
   founding.founder.address = request.node.address;
@@ -201,8 +201,16 @@ result<backup_report> restore_offline(const wal_factory& factory, const restore_
   }
   if (auto written = write_identity(**log, *self, founding.cluster, content->map.map()); !written)
     return written.error();
+  if (auto finished = (*log)->set_metadata(node_id_key, to_string(*self)); !finished)
+    return finished.error();
   report.map = without_disks(content->map.map());
   return std::move(report);
+}
+
+} // namespace
+
+result<backup_report> restore_offline(const wal_factory& factory, const restore_request& request) {
+  return without_exceptions(request.folder, [&] { return restore_all(factory, request); });
 }
 
 } // namespace kommander

@@ -58,7 +58,26 @@ std::string to_line(const entry& from) {
   }
 }
 
+bool is_modest_json(std::string_view text, std::size_t depth_max, std::size_t values_max) noexcept {
+  std::size_t depth = 0;
+  std::size_t values = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    auto next = text[at];
+    if (next == '"') {
+      for (++at; at < text.size() && text[at] != '"'; ++at)
+        at += text[at] == '\\' ? 1 : 0;
+    } else if (next == ']' || next == '}') {
+      depth -= depth > 0 ? 1 : 0;
+    } else if (((next == '[' || next == '{') && ++depth > depth_max) || (next == ',' && ++values > values_max)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 result<entry> parse_entry_line(std::string_view line) {
+  if (!is_modest_json(line, 4, 256))
+    return invalid_argument("the line is not an entry in JSON: it has too many values");
   try {
     auto from = nlohmann::json::parse(line);
     entry result;
@@ -74,7 +93,7 @@ result<entry> parse_entry_line(std::string_view line) {
     result.origin = {client_id{number_field(from, "client")}, number_field(from, "sequence")};
     return result;
   } catch (const std::exception& e) {
-    return invalid_argument("the line is not an entry in JSON: " + std::string{e.what()});
+    return invalid_argument("the line is not an entry in JSON: " + std::string{e.what()}.substr(0, 200));
   }
 }
 

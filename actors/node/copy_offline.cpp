@@ -9,6 +9,7 @@
 #include "actors/common/log_metadata.hpp"
 #include "actors/coordinator/member_actor.hpp"
 #include "actors/node/node_identity.hpp"
+#include "actors/node/log_guard.hpp"
 #include "actors/node/node_log.hpp"
 #include "kommander/raft.hpp"
 
@@ -16,7 +17,6 @@ namespace kommander {
 
 namespace {
 
-constexpr const char* incomplete_copy = "incomplete copy";
 constexpr std::size_t copied_bytes_max = std::size_t{4} << 20;
 
 /// Values of the node besides its id. A log cannot list its values.
@@ -31,6 +31,7 @@ result<std::vector<std::string>> value_keys(wal& log) {
   std::from_chars(recoveries->data(), recoveries->data() + recoveries->size(), count);
   for (std::uint32_t i = 1; i <= count; ++i)
     keys.push_back(audit_key(i));
+  keys.insert(keys.end(), {start_place_key, superseded_key});
   return keys;
 }
 
@@ -153,7 +154,7 @@ result<std::unique_ptr<wal>> open_empty(const wal_factory& factory) {
   auto owner = (*log)->get_metadata(node_id_key);
   if (!owner)
     return owner.error();
-  if (*owner == incomplete_copy)
+  if (*owner == incomplete_log)
     return invalid_argument("the target has an incomplete copy: delete it, and copy again");
   if (!owner->empty())
     return invalid_argument("the target already has the log of node " + *owner + ": choose an empty directory");
@@ -171,13 +172,16 @@ result<copy_report> copy_offline(const wal_factory& from, const wal_factory& to)
     return owner.error();
   if (auto ids = parse_node_list(*owner); !ids || ids->size() != 1)
     return invalid_argument("the log has never been used by a node, so there is nothing to copy");
+  if (auto loss = (*original)->loss(); !loss.evidence.empty())
+    return failure{status::storage_failed,
+                   loss.evidence + ". A copy would hide this loss: start the node with this log first"};
   auto partitions = load_partitions(**original);
   if (!partitions)
     return partitions.error();
   auto copy = open_empty(to);
   if (!copy)
     return copy.error();
-  if (auto marked = (*copy)->set_metadata(node_id_key, incomplete_copy); !marked)
+  if (auto marked = (*copy)->set_metadata(node_id_key, incomplete_log); !marked)
     return marked.error();
   auto store = [&](const std::string& key, const std::string& value) {
     return value.empty() ? result<done>{done{}} : (*copy)->set_metadata(key, value);

@@ -6,6 +6,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <csignal>
 #include <iostream>
 
 namespace {
@@ -21,16 +22,21 @@ int main(int argc, char** argv) {
   // Log lines of the library must not mix with the output of a command.
   spdlog::set_default_logger(spdlog::stderr_logger_mt("kommanderctl"));
   spdlog::default_logger()->set_level(spdlog::level::err);
+  std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then returns an error
+  auto wants_json = std::count(argv, argv + argc, std::string_view{"--json"}) > 0; // also in a wrong command line
   try {
     auto options = ctl::parse(argc, argv);
     options.run(options);
     return 0;
   } catch (const ctl::ending& end) {
-    auto wants_json = std::count(argv, argv + argc, std::string_view{"--json"}) > 0; // also in a wrong command line
     if (end.status == ctl::exit_status::done)
       std::cout << end.message << std::endl;
-    else
+    else if (!end.message.empty())
       std::cerr << (wants_json ? json_of(end) : end.message) << std::endl;
+    return static_cast<int>(end.status);
+  } catch (const std::exception& error) {
+    ctl::ending end{ctl::exit_status::outcome_unknown, std::string{"the command has failed: "} + error.what()};
+    std::cerr << (wants_json ? json_of(end) : end.message) << std::endl;
     return static_cast<int>(end.status);
   }
 }

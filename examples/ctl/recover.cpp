@@ -136,8 +136,8 @@ void recover(const options& line) {
   request.reason = line.reason;
   request.force = line.force;
   auto report = recover_offline(log_of(line), request);
-  if (!report)
-    throw ending{exit_status_of(report.error().code), report.error().message};
+  if (!report) // an unreadable log is unchanged
+    throw ending{content ? exit_status_of(report.error().code) : exit_status::refused, report.error().message};
   print(line, *report);
   print_next_steps(request, *report);
 }

@@ -9,7 +9,11 @@
 #include "tests/process/harness/test.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <fstream>
 #include <ranges>
+
+#include "tests/process/harness/small_disk.hpp"
 
 using namespace process_test;
 
@@ -62,5 +66,52 @@ CAF_TEST(a backup under load begins a cluster of another size) {
       CAF_CHECK(found.size() < all.size());
       CAF_CHECK(std::ranges::equal(found, all | std::views::take(found.size())));
     }
+  });
+}
+
+CAF_TEST(the tools work on each kind of folder and end with a status on each wrong one) {
+  namespace fs = std::filesystem;
+  small_disk volume; // a mount point, if this machine allows it
+  with_cluster(with_http(1), [&](cluster& servers, client& user) {
+    const auto& in = servers.scratch();
+    user.run();
+    user.await_progress(20);
+    user.drain();
+    auto backup = in / "stick";
+    fs::create_directories(backup + "/lost+found");
+    CAF_REQUIRE(ctl(servers, {"backup", backup + "/"}).end == ending{});
+    auto restore = [&](const std::string& to) {
+      return ctl(servers, {"restore", backup, "n1@127.0.0.1:7001", "--wal-path", to});
+    };
+    for (const auto* name : {"tab", "fresh/lost+found", "far"})
+      fs::create_directories(in / name);
+    fs::create_directory_symlink(in / "far", in / "link");
+    for (const auto& to : {in / "new/", in / "tab/", in / "fresh", in / "link", volume.path()}) {
+      CAF_CHECK(restore(to).end == ending{});
+      CAF_CHECK(ctl(servers, {"inspect", "--wal-path", to}).end == ending{});
+    }
+    CAF_CHECK(fs::is_symlink(in / "link") && fs::exists(in / "far/segment-log") && fs::exists(in / "fresh/lost+found"));
+    CAF_CHECK(fs::status(in / "new").permissions() == fs::perms::owner_all);
+    fs::create_directories(in / "copy/lost+found");
+    CAF_CHECK(ctl(servers, {"copy-log", "--wal-path", in / "link/", "--to-path", in / "copy/"}).end == ending{});
+
+    std::ofstream{in / "file"};
+    fs::create_symlink(in / "loop", in / "loop");
+    fs::create_symlink(in / "nowhere/log", in / "dangling");
+    for (const auto& wrong : {in / "file", in / "file/log", in / "loop", in / "dangling", in / std::string(5000, 'x'),
+                              std::string{"/proc/log"}, std::string{"/dev/null"}}) {
+      const std::vector<std::string> commands[] = {{"restore", backup, "n1@127.0.0.1:7001", "--wal-path", wrong},
+                                                   {"restore", wrong, "n1@127.0.0.1:7001", "--wal-path", in / "unused"},
+                                                   {"backup", wrong},
+                                                   {"check", wrong},
+                                                   {"inspect", "--wal-path", wrong},
+                                                   {"recover", "n1", "--yes", "--reason", "x", "--wal-path", wrong},
+                                                   {"copy-log", "--wal-path", in / "new", "--to-path", wrong}};
+      for (const auto& command : commands) {
+        auto refused = run_ctl(servers, {0}, command);
+        CAF_CHECK(refused.end == ending{1, 0} || refused.end == ending{2, 0});
+      }
+    }
+    CAF_CHECK(!fs::exists(in / "unused"));
   });
 }
