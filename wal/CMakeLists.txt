@@ -1,6 +1,6 @@
 # The logs: plain C++, called by the actors of actors/wal_scheduler only.
 kommander_folder(wal USES common LINK RocksDB::rocksdb-shared SQLite::SQLite3
-  CORES directory.cpp disk_log.cpp memory_wal.cpp format/log_tail.cpp format/record.cpp rocksdb/patient_files.cpp
+  CORES directory.cpp disk_log.cpp end_mark.cpp memory_wal.cpp format/log_tail.cpp format/record.cpp rocksdb/patient_files.cpp
         rocksdb/rocksdb_files.cpp rocksdb/rocksdb_open.cpp rocksdb/rocksdb_wal.cpp rocksdb/flush_rate_limiter.cpp
         segment/direct_appender.cpp
         segment/segment_disk.cpp segment/segment_files.cpp segment/segment_format.cpp segment/segment_index.cpp

@@ -14,6 +14,7 @@
 
 #include "actors/common/sorted_map.hpp"
 #include "kommander/wal.hpp"
+#include "wal/end_mark.hpp"
 #include "wal/format/keys.hpp"
 #include "wal/format/log_tail.hpp"
 
@@ -54,6 +55,18 @@ public:
     return syncs_.load(std::memory_order_relaxed);
   }
 
+  [[nodiscard]] lost_end loss() const override {
+    return mark_.loss();
+  }
+
+  result<done> forget_loss() override {
+    return mark_.forget_loss();
+  }
+
+  [[nodiscard]] log_place place() const override {
+    return mark_.place();
+  }
+
 protected:
   using tail_map = sorted_map<partition_id, log_tail>;
 
@@ -88,6 +101,12 @@ protected:
   /// Refuses all later writes, because the content of the disk is uncertain after a failure. Returns `why`.
   failure stop(failure why);
 
+  /// Tells the mark that write number `written` is durable. A failure stops the log.
+  result<done> mark(std::uint64_t written, bool is_value) {
+    auto marked = mark_.advance(written, is_value);
+    return marked ? marked : stop(marked.error());
+  }
+
   /// Returns the error for a log of another format version. `path`: its directory or file.
   static failure unknown_format(const std::string& path, std::string_view version);
 
@@ -102,6 +121,7 @@ protected:
   }
 
   std::string path_;
+  end_mark mark_; ///< Each adapter opens it after its own files.
   std::atomic<std::uint64_t> syncs_{0};
   std::mutex mutex_; ///< Protects the fields below.
   tail_map tails_;   ///< Tails of the partitions that were written, read or compacted.

@@ -28,7 +28,7 @@ constexpr std::string_view log_levels[] = {"trace", "debug", "info", "warn", "er
 constexpr setting_limits any{};
 constexpr setting_limits positive{1};
 constexpr setting_limits counted{1, UINT32_MAX};
-constexpr setting_limits partition_count{1, 100'000};
+constexpr setting_limits partition_count{1, 65'536}; ///< The limit of the partition map.
 constexpr setting_limits timespan{1, 86'400'000}; ///< 1 ms to 24 h.
 
 // clang-format off
@@ -78,11 +78,19 @@ constexpr setting_info table[] = {
   {MEMBER(gossip_fanout), {1, 16}, "Number of nodes in each exchange, and of nodes that receive news at once."},
   {MEMBER(learner_promotion_lag), any, "Maximum entries that a learner may lack in each partition to become a voter."},
   {MEMBER(learner_promotion_stable_window), timespan, "Time for which the learner must stay within that lag."},
-  {MEMBER(dead_member_eviction_grace), timespan,
-   "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again."},
+  {MEMBER(dead_member_eviction_grace),
+   {0, timespan.high},
+   "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again. "
+   "0: never."},
+  {MEMBER(eviction_voters_min),
+   {1, members_max},
+   "Minimum voters that remain after such a removal. A dead voter stays until a new node has become a voter."},
   {MEMBER(start_record_interval), timespan,
    "Time between two renewals of the record of this node's start. Other nodes refuse a copy of its disk that is "
    "older."},
+  {MEMBER(trust_moved_log), any,
+   "True if a moved or copied log takes part without asking the other voters. Safe only for the newest copy, when the "
+   "old process has ended."},
   {MEMBER(enable_leader_balancer), any, "True if the cluster spreads leaders over the voters."},
   {MEMBER(leader_balancer_interval), timespan, "Time without changes before a round of moves, and between two rounds."},
   {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leaders that move in a round. Two move at a time."},
@@ -97,9 +105,10 @@ constexpr setting_info table[] = {
   {MEMBER(replica_balancer_interval), timespan, "Time without changes before a replica moves for balance."},
   {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions with moving replicas at a time."},
   {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
-  {MEMBER(join_timeout), timespan, "Time after which `join` is answered with the reason why the node is no voter yet."},
+  {MEMBER(join_timeout), timespan,
+   "Time without progress after which `join` is answered with the reason why the node has not joined yet."},
   {MEMBER(operation_timeout), timespan,
-   "Time for a split or merge to copy its data, before it is rolled back. Moving keys take no writes meanwhile. The "
+   "Time without progress after which a split or merge is rolled back. Moving keys take no writes during the copy. The "
    "value of partition 0's leader applies, and a new leader begins again."},
   {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
   {MEMBER(proposal_queue_entries_max), counted,
@@ -107,7 +116,7 @@ constexpr setting_info table[] = {
   {MEMBER(proposal_queue_bytes_max), positive, "The same limit in bytes. At least `payload_bytes_max`."},
   {MEMBER(undecided_proposals_max), counted,
    "Maximum manual proposals without a decision, per partition. Further ones get `proposal_queue_full`."},
-  {MEMBER(undecided_bytes_max), positive, "The same limit in bytes."},
+  {MEMBER(undecided_bytes_max), {1, std::uint64_t{256} << 20}, "The same limit in bytes. They are part of each snapshot."},
   {MEMBER(node_queue_entries_max), positive,
    "Maximum unanswered entries proposed on this node. At least `proposal_queue_entries_max`."},
   {MEMBER(node_queue_bytes_max), positive, "The same limit in bytes. At least `proposal_queue_bytes_max`."},
@@ -139,6 +148,10 @@ constexpr setting_info table[] = {
    "Duration of a write after which a leader hands over to another node. The node leads again after three writes "
    "within a quarter of this time, or ten times this time after the last slow write. An idle partition makes such "
    "writes by itself."},
+  {MEMBER(disk_reserve_bytes),
+   {},
+   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less room, "
+   "proposals get `disk_full`, while reads, compaction and administration continue. 0: no reserve."},
   {MEMBER(machine_stall_timeout), timespan,
    "Time without an answer for entries after which a state machine counts as hanging. A leader then hands over to a "
    "node with a "
@@ -147,12 +160,17 @@ constexpr setting_info table[] = {
    "Committed entries between two compactions of a partition's log. 0: logs are never compacted."},
   {MEMBER(compact_every_bytes), positive, "Committed bytes between two compactions. The first limit reached applies."},
   {MEMBER(max_entries_per_compaction), counted, "Maximum entries that one step of a compaction removes."},
-  {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a leader sends at a time, per partition."},
+  {MEMBER(log_tail_bytes_max), any,
+   "Maximum bytes of entries that a partition keeps only because a follower lacks them. A follower that lacks more gets "
+   "a snapshot. 0: none."},
+  {MEMBER(node_tail_bytes_max), any, "The same limit for all partitions of the node together."},
+  {MEMBER(log_tail_grace), timespan, "Time for which a leader keeps these entries for a follower that does not answer."},
+  {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a node sends at a time. Further ones wait."},
   {MEMBER(snapshot_chunk_bytes),
    {1, message_bytes_max},
    "Maximum bytes of a snapshot in one message. Also limits the parts of a split or merge, which have at most 512 "
    "KiB."},
-  {MEMBER(snapshot_bytes_max), positive, "Maximum bytes of a snapshot. The receiver refuses larger ones."},
+  {MEMBER(snapshot_bytes_per_second), any, "Maximum rate of all snapshots that a node sends. 0: unlimited."},
   {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
   {MEMBER(security.mode), {0, 0, auth_modes}, "Authentication of nodes and clients."},
   {MEMBER(security.allow_unauthenticated_cluster), any,
@@ -260,13 +278,13 @@ description describe(const raft_config& config, const setting_info& x) {
 // -- rules ------------------------------------------------------------------------------------------------------------
 
 /// First violated rule, if any.
-using finding = std::optional<failure>;
+using objection = std::optional<failure>;
 
 failure broken(std::string_view setting, const std::string& value, const std::string& rule) {
   return invalid_argument(std::string{setting} + " is " + value + ", but " + rule);
 }
 
-finding check_limits(const raft_config& config, const setting_info& x) {
+objection check_limits(const raft_config& config, const setting_info& x) {
   auto found = describe(config, x);
   auto high = x.limits.names.empty() ? x.limits.high : x.limits.names.size() - 1;
   if (found.amount >= x.limits.low && (high == 0 || found.amount <= high))
@@ -299,7 +317,7 @@ constexpr order orders[] = {
   {"wal_queue_bytes_max", "wal_node_queue_bytes_max"},
 };
 
-finding check_order(const raft_config& config, const order& x) {
+objection check_order(const raft_config& config, const order& x) {
   auto low = describe(config, *std::ranges::find(table, x.low, &setting_info::name));
   auto high = describe(config, *std::ranges::find(table, x.high, &setting_info::name));
   if (low.amount < high.amount || (x.may_be_equal && low.amount == high.amount))
@@ -318,7 +336,7 @@ bool has_certificates(const security_config& x) {
   return !x.certificate_file.empty() || !x.authorities_file.empty() || !x.pinned_certificates.empty();
 }
 
-finding check_other_rules(const raft_config& config) {
+objection check_other_rules(const raft_config& config) {
   const auto& x = config.security;
   auto with_secret = x.mode == auth_mode::shared_secret;
   auto with_certificates = x.mode == auth_mode::mutual_tls;

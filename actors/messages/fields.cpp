@@ -21,7 +21,7 @@ KOMMANDER_INSPECT(query_result, x.code, x.answer, x.index, x.age, x.leader, x.re
 KOMMANDER_INSPECT(get_pending_tickets, x.partition)
 KOMMANDER_INSPECT(pending_ticket, x.ticket, x.index, x.entries, x.bytes, x.decide_before)
 KOMMANDER_INSPECT(pending_tickets, x.code, x.tickets, x.reason)
-KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason)
+KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason, x.first_sequence)
 KOMMANDER_INSPECT(wait_for_leader, x.partition, x.stable_for, x.timeout)
 KOMMANDER_INSPECT(get_leader, x.partition)
 KOMMANDER_INSPECT(is_leader, x.partition)
@@ -52,14 +52,14 @@ KOMMANDER_INSPECT(split_partition, x.source, x.boundary, x.target, x.application
 KOMMANDER_INSPECT(merge_partitions, x.survivor, x.source, x.application_moves_data, x.timeout)
 KOMMANDER_INSPECT(change_result, x.code, x.operation, x.partition, x.current, x.phase, x.reason)
 KOMMANDER_INSPECT(get_membership)
-KOMMANDER_INSPECT(peer_contact, x.node, x.suspected, x.heard, x.silent_for)
+KOMMANDER_INSPECT(peer_contact, x.node, x.suspected, x.heard, x.silent_for, x.other_disk)
 KOMMANDER_INSPECT_WITH(membership, (x.peers), x.self, x.roster, x.suspects, x.dead)
 KOMMANDER_INSPECT(change_membership, x.what, x.node, x.expected, x.timeout)
 KOMMANDER_INSPECT(membership_result, x.code, x.version, x.reason)
 KOMMANDER_INSPECT(join)
 KOMMANDER_INSPECT(stop)
 KOMMANDER_INSPECT(operation_result, x.code, x.reason)
-KOMMANDER_INSPECT(get_status, x.partitions, x.node, x.leading)
+KOMMANDER_INSPECT(get_status, x.partitions, x.node, x.brief)
 KOMMANDER_INSPECT(get_partition_status, x.partition)
 KOMMANDER_INSPECT(get_settings)
 KOMMANDER_INSPECT(setting_value, x.name, x.value)
@@ -70,15 +70,27 @@ KOMMANDER_INSPECT(any_actor, x.pointer)
 KOMMANDER_INSPECT(retain, x.partition, x.index, x.owner)
 KOMMANDER_INSPECT(release, x.partition, x.owner)
 KOMMANDER_INSPECT_WITH(peer_status, (x.name), x.peer, x.match, x.next, x.recently_active, x.silent_for, x.lag, x.state,
-                       x.snapshot, x.snapshot_bytes)
+                       x.snapshot, x.snapshot_bytes, x.problem, x.quarantined, x.votes, x.stalled_for)
 KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.wal_queue_entries, x.wal_queue_bytes,
                   x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99, x.disk_stalled,
                   x.machine_stalled)
 KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds,
-                       x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions, x.checkpoint,
-                       x.ready, x.restored, x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure)
+                       x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions, x.counted_sessions, x.checkpoint,
+                       x.ready, x.votes, x.restored, x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure,
+                       x.quarantine_reason, x.compaction, x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters,
+                       x.log_bytes, x.state_bytes)
+KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
 KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
                        x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
-                       x.wal_queue_bytes, x.clock, x.maintenance, x.disconnected)
+                       x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors, x.descriptors_max,
+                       x.certificate_seconds, x.certificate_seconds_left, x.disconnected, x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes,
+                       x.disk_full, x.disk_shortage, x.log_failure)
+KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes)
+KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
+KOMMANDER_INSPECT(member_diagnosis, x.node, x.health)
+KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.obstacle)
+KOMMANDER_INSPECT(stop_verdict, x.safe, x.partitions, x.reason)
+KOMMANDER_INSPECT(get_diagnosis, x.without, x.departs, x.age_max)
+KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.obstacle, x.without)
 
 } // namespace kommander

@@ -61,9 +61,9 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
   if (peer.start == 0 || peer.start_values.empty())
     return {};
   auto found = starts_.find(peer.node);
-  if (found != starts_.end() && is_older(peer, found->second))
-    return std::string{old_copy} + ", which lacks what this disk had after start "
-           + std::to_string(found->second.number) + ": end that process, and use only the newest folder of this node";
+  if (const auto* other = start_against(peer))
+    return std::string{old_copy} + ", which lacks what this disk had after start " + std::to_string(other->number)
+           + ": end that process, and use only the newest folder of this node";
   auto renewals = peer.renewals.empty() ? 0 : peer.renewals.front();
   if (found != starts_.end() && found->second.number == peer.start)
     renewals = std::max(renewals, found->second.renewals); // cards may arrive in another order
@@ -71,8 +71,40 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
   if (starts_.size() > starts_max && map != nullptr)
     std::erase_if(
       starts_, [&](const auto& known) { return known.first != peer.node && map->roster.find(known.first) == nullptr; });
+  take_card(peer);
   record();
   return {};
+}
+
+/// Returns a start of the same disk that the process does not continue, as this node or a member knows it. Null: none.
+const known_start* node_identity::start_against(const node_card& process) const {
+  auto contradicts = [&](const known_starts& starts) -> const known_start* {
+    auto found = starts.find(process.node);
+    return found != starts.end() && is_older(process, found->second) ? &found->second : nullptr;
+  };
+  const auto* other = contradicts(starts_);
+  for (auto told = cards_.begin(); other == nullptr && told != cards_.end(); ++told)
+    other = contradicts(told->second.known);
+  return other;
+}
+
+/// The told starts are not stored on this disk, because each member stores its own ones and tells them again.
+void node_identity::take_card(const node_card& peer) {
+  auto& card = cards_[peer.node];
+  if (card == peer)
+    return;
+  card = peer;
+  superseded_.erase(peer.node);
+  if (peer.cluster == 0 || peer.cluster != own_.cluster || peer.known.size() > 4 * starts_max)
+    card.known.clear();
+  for (const auto& [node, start] : card.known) {
+    if (node == own_.node && own_.start != 0 && is_older(own_, start))
+      is_replaced_ = true;
+    else if (auto accepted = cards_.find(node); accepted != cards_.end() && is_older(accepted->second, start))
+      superseded_.insert(node);
+  }
+  std::erase_if(cards_, [this](const auto& each) { return !starts_.contains(each.first); });
+  std::erase_if(superseded_, [this](node_id node) { return !starts_.contains(node); });
 }
 
 bool node_identity::is_member(node_id node, const partition_map* map) const {
@@ -108,8 +140,10 @@ void node_identity::on_recorded(bool is_durable) {
 
 bool node_identity::may_take_from(node_id peer) {
   std::lock_guard guard{mutex_};
-  if (is_replaced_ || is_recorded_)
-    return !is_replaced_;
+  if (is_replaced_ || superseded_.contains(peer))
+    return false;
+  if (is_recorded_)
+    return true;
   auto known = starts_.find(peer);
   auto on_disk = recorded_.find(peer);
   // A renewal may still be on its way to the disk, but not two.

@@ -11,6 +11,9 @@
 /// The starts of peers are on this node's disk before it takes their first messages. Otherwise a restart would let it
 /// accept an old copy, while the other members accept the original.
 ///
+/// The card also has these starts, so members tell them each other. A node refuses a process that any member would refuse,
+/// also on an open connection. A process that finds a later start of its own disk in a card ends its part.
+///
 /// A node with another disk may take the place of a member with its name only at the member's address. Elsewhere, the
 /// name is a mistake in its settings, and its connection would keep the member out. For the same reason, first members
 /// accept each other only at the addresses in their settings.
@@ -22,6 +25,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,18 +35,6 @@
 #include "kommander/transport.hpp"
 
 namespace kommander {
-
-/// Start of a peer.
-struct known_start {
-  std::uint64_t number = 0;
-  std::uint64_t value = 0;
-  std::uint64_t renewals = 0;
-
-  friend bool operator==(const known_start&, const known_start&) = default;
-};
-
-/// Highest known start of each peer.
-using known_starts = std::map<node_id, known_start>;
 
 /// Metadata key for the starts of peers.
 inline constexpr const char* known_starts_key = "known_starts";
@@ -60,7 +52,9 @@ public:
 
   [[nodiscard]] node_card card() const {
     std::lock_guard guard{mutex_};
-    return own_;
+    auto shown = own_;
+    shown.known = starts_;
+    return shown;
   }
 
   /// Sets the cluster, once. Connected peers learn it with the next connection.
@@ -98,7 +92,13 @@ public:
   /// on, because it runs on an old copy, or the disk has moved to another process.
   bool refused(const std::string& why);
 
-  /// True after `refused` has returned true.
+  /// True if this node has accepted a process of the peer, and a member has told of another start of its disk since.
+  [[nodiscard]] bool is_superseded(node_id peer) const {
+    std::lock_guard guard{mutex_};
+    return superseded_.contains(peer);
+  }
+
+  /// True after `refused` has returned true, or after a member's card with another start of this disk.
   [[nodiscard]] bool is_replaced() const {
     std::lock_guard guard{mutex_};
     return is_replaced_;
@@ -112,17 +112,21 @@ public:
   /// Takes the result of a write.
   void on_recorded(bool is_durable);
 
-  /// True if messages of the peer count: its start is on this node's disk.
+  /// True if messages of the peer count: its start is on this node's disk, and is not superseded.
   bool may_take_from(node_id peer);
 
 private:
   void record();
+  [[nodiscard]] const known_start* start_against(const node_card& process) const;
+  void take_card(const node_card& peer);
 
   mutable std::mutex mutex_; ///< Protects all fields.
   node_card own_;
   std::vector<node_info> first_members_;
   group_configuration stored_members_;
   known_starts starts_;
+  std::map<node_id, node_card> cards_; ///< Last accepted card of each peer in `starts_`, since this start.
+  std::set<node_id> superseded_;       ///< Peers with a card that another card contradicts.
   known_starts recorded_;    ///< Content of the disk.
   bool is_recorded_ = false; ///< True if both are equal. A frame then needs no look-up.
   known_starts writing_;     ///< Content of the open write.

@@ -28,6 +28,9 @@ std::uint64_t random_number();
 /// Returns the error for a stored value that this version cannot read.
 failure unreadable_value(const std::string& value);
 
+/// Stands in place of the node's id while a copy or a restore writes a log, so that no node starts with a part of it.
+inline constexpr const char* incomplete_log = "incomplete copy";
+
 /// Metadata key for the newest format that the cluster uses (kommander/detail/formats.hpp).
 inline constexpr const char* format_key = "format";
 
@@ -66,6 +69,10 @@ struct start_history {
   std::vector<std::uint64_t> values;   ///< Random numbers of the last starts, up to 64, beginning with the last one.
   std::vector<std::uint64_t> renewals; ///< Number of renewals of the record, for each of these starts.
 };
+
+/// Metadata key that is set when a member has known another start of this disk. Without it, a process in a loop of restarts
+/// would soon have no start in common with the members' records, and they could not refuse it.
+inline constexpr const char* superseded_key = "superseded";
 
 /// Metadata key for the starts from this disk.
 inline constexpr const char* starts_key = "starts";

@@ -32,9 +32,6 @@ namespace {
 
 constexpr std::size_t reason_bytes_max = 1000;
 
-/// Type of the configuration entries that a recovery writes, for readers of the log.
-constexpr const char* entry_type = "recovered";
-
 struct stored_group {
   partition_id partition;
   recovered_partition found;
@@ -99,6 +96,8 @@ result<done> read_groups(stopped_node& node, const std::string& first_members) {
     auto found = recover_partition(*node.log, id, 2); // `objection` reports damage
     if (!found)
       return found.error();
+    if (found->damage.empty())
+      found->damage = node.log->loss().evidence;
     configuration_history history{group_configuration::of(voters), found->configs};
     if (!history.ok())
       return unreadable_value("partition " + to_string(id) + ": a configuration in its log");
@@ -192,7 +191,9 @@ result<done> check_request(const stopped_node& node, const recovery_request& req
   if (request.reason.empty() || request.reason.size() > reason_bytes_max)
     return invalid_argument("the reason has " + std::to_string(request.reason.size())
                             + " bytes, but must have 1 to 1000: the log records it");
-  if (std::ranges::all_of(node.groups, [&](const auto& group) { return group.is_complete_alone(node.self); }))
+  // Only the state machine may know of a loss, so a forced recovery needs no sign in the log.
+  auto is_complete = [&](const stored_group& group) { return group.is_complete_alone(node.self); };
+  if (!request.force && std::ranges::all_of(node.groups, is_complete))
     return invalid_argument(name_in(node, node.self)
                             + " is already the only voter of all its partitions: start it without a recovery");
   return done{};
@@ -279,7 +280,7 @@ partition_write rewrite(const stored_group& group, node_id self) {
   write.truncate_from = group.found.damaged_at ? group.found.last + 1 : log_index{};
   write.commit = group.found.commit;
   write.entries.push_back(
-    {last.index + 1, term, {}, entry_kind::config, entry_type, encode(group_configuration::of({self}))});
+    {last.index + 1, term, {}, entry_kind::config, recovery_entry_type, encode(group_configuration::of({self}))});
   return write;
 }
 
@@ -348,7 +349,7 @@ result<done> carry_out(stopped_node& node, const recovery_request& request, reco
   std::vector<partition_write> writes;
   for (const auto& group : node.groups) {
     // Partition 0 gets the new id of the cluster. A placement may be newer than the map in this log.
-    if (group.partition && group.is_complete_alone(node.self) && !group.present.placed)
+    if (group.partition && group.is_complete_alone(node.self) && !group.present.placed && !request.force)
       continue;
     auto& write = writes.emplace_back(rewrite(group, node.self));
     const auto& entry = write.entries.front();
@@ -369,6 +370,10 @@ result<done> carry_out(stopped_node& node, const recovery_request& request, reco
   if (auto written = node.log->set_metadata(key, audit + "not complete\n"); !written)
     return written;
   if (auto written = node.log->write(writes); !written)
+    return written;
+  if (auto forgotten = node.log->forget_loss(); !forgotten)
+    return forgotten;
+  if (auto written = node.log->set_metadata(superseded_key, {}); !written)
     return written;
   audit += "complete\n";
   if (auto written = node.log->set_metadata(key, audit); !written)

@@ -2,14 +2,17 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/common/disk_space.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/member_actor.hpp"
+#include "actors/node/log_guard.hpp"
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/node/raft_actor.hpp"
 #include "actors/raft/configuration.hpp"
+#include "actors/wal_scheduler/disk_gauge.hpp"
 #include "kommander/detail/descriptors.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/http_port.hpp"
@@ -18,9 +21,6 @@
 namespace kommander {
 
 namespace {
-
-/// Maximum bytes of a message besides the content of its entries.
-constexpr std::size_t message_slack_bytes = std::size_t{1} << 20;
 
 /// Maximum open files of the log: 256 table files of RocksDB, and the files that it writes.
 constexpr std::size_t log_descriptors_max = 300;
@@ -214,7 +214,8 @@ result<done> recover_all(wal& log, node_parts& node) {
       return good;
     node.recovered.emplace(id, std::move(*found));
   }
-  return done{};
+  guarded_start start{node.self.id, to_string(node.self.address), node.config.trust_moved_log};
+  return guard_replicas(log, start, node.hosted, node.recovered);
 }
 
 // -- all parts ----------------------------------------------------------------------------------------------------
@@ -247,7 +248,7 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
                      links = node.links](node_id from, std::vector<raft_message>&& messages) {
     if (!identity->may_take_from(from)) {
       // Raft repeats its messages, but not the requests of nodes and their answers.
-      std::erase_if(messages, [is_replaced = identity->is_replaced()](const raft_message& x) {
+      std::erase_if(messages, [is_replaced = identity->is_replaced() || identity->is_superseded(from)](const raft_message& x) {
         return is_replaced
                || !(std::holds_alternative<node_call>(x.body) || std::holds_alternative<node_answer>(x.body));
       });
@@ -267,17 +268,8 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
     return identity->is_member(id, links->map().get());
   };
   context.name_of = [links = node.links](node_id id) { return links->short_name(id); };
-  context.refused = [identity = node.identity](const std::string& why) {
-    if (identity->refused(why))
-      component_logger("raft")->critical("this process takes no part in its cluster any longer, because another member "
-                                         "knows a later start from its disk, or from the original of its disk. If this "
-                                         "is the original, delete its log and start it again: it returns as a new "
-                                         "member");
-  };
-  auto largest =
-    std::max({node.config.proposal_queue_bytes_max, node.config.append_bytes_max, node.config.snapshot_chunk_bytes})
-    + message_slack_bytes;
-  context.message_bytes_max = std::max(context.message_bytes_max, largest);
+  context.refused = [identity = node.identity](const std::string& why) { identity->refused(why); };
+  context.is_superseded = [identity = node.identity](node_id id) { return identity->is_superseded(id); };
   context.link_window_bytes = node.config.link_window_bytes;
   context.renewal_time_max = std::max(context.renewal_time_max, 5 * node.config.start_record_interval / 2);
   auto address = node.net->start(system, std::move(context));
@@ -297,7 +289,10 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   auto log = open_log(parts.wal);
   if (!log)
     return log.error();
-  node.log = std::move(*log);
+  auto reopening = std::make_shared<reopening_wal>(std::move(*log), parts.wal, node.disk);
+  node.log = reopening;
+  node.gauge = std::make_shared<disk_gauge>(reopening, node.disk, node.config.disk_reserve_bytes);
+  node.gauge->measure();
   if (auto forgotten = forget_refused_start(*node.log, node.self.id, node.config.cluster_id); !forgotten)
     return forgotten;
   if (auto owned = check_cluster_name(*node.log, node.config); !owned)
@@ -317,6 +312,8 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   if (!format)
     return format.error();
   node.format = *format;
+  if (auto read = recover_all(*node.log, node); !read)
+    return read;
   auto starts = count_start(*node.log);
   if (!starts)
     return starts.error();
@@ -329,8 +326,6 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   node.identity = std::make_shared<node_identity>(
     node_card{*self, *cluster, starts->number, std::move(starts->values), std::move(starts->renewals), format_max()},
     std::move(*known));
-  if (auto read = recover_all(*node.log, node); !read)
-    return read;
   if (auto begun = begin(node, parts.bootstrap, nodes); !begun)
     return begun;
   node.identity->set_stored_members(stored_members(node));
@@ -398,6 +393,8 @@ result<done> start_discovery(caf::actor_system& system, const discovery_ptr& fin
 result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& config, raft_parts parts,
                               state_machine_factory machines) {
   auto prepared = prepare(system, config, std::move(parts), machines);
+  if (!prepared && is_lack_of_space(prepared.error()))
+    return failure{status::disk_full, prepared.error().message + ". Free space on this disk, and start the node again"};
   if (!prepared)
     return prepared.error();
   auto log = component_logger("raft");

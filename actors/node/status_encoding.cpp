@@ -11,6 +11,9 @@ void fields(Codec& codec, peer_status& peer) {
   codec.choice(peer.state, catch_up_state::saturated);
   codec.choice(peer.snapshot, snapshot_progress::snapshot_required);
   time_span(codec, peer.silent_for);
+  time_span(codec, peer.stalled_for);
+  codec(peer.problem);
+  codec.flags(peer.quarantined, peer.votes);
 }
 
 template <class Codec>
@@ -29,16 +32,43 @@ template <class Codec>
 void fields(Codec& codec, partition_status& partition) {
   codec(partition.partition, partition.term, partition.leader.id, partition.first, partition.kept, partition.holds,
         partition.last, partition.commit, partition.applied, partition.waiting_proposals, partition.pending_tickets,
-        partition.sessions, partition.checkpoint, partition.load, partition.failure);
+        partition.sessions, partition.counted_sessions, partition.checkpoint, partition.load, partition.failure);
   codec.choice(partition.role, raft_role::failed);
-  codec.flags(partition.ready, partition.restored, partition.quiesced, partition.snapshot_required,
+  codec.flags(partition.ready, partition.votes, partition.restored, partition.quiesced, partition.snapshot_required,
               partition.quarantined);
   codec.list(partition.peers);
+  codec(partition.quarantine_reason);
+  codec.choice(partition.compaction, compaction_obstacle::write_failed);
+  time_span(codec, partition.compaction_stalled_for);
+  time_span(codec, partition.stalled_for);
+  codec.list(partition.voters);
+  codec.list(partition.former_voters);
+  codec(partition.log_bytes, partition.state_bytes);
 }
 
 template <class Codec>
 void fields(Codec& codec, node_info& node) {
   codec(node.id, node.address.host, node.address.port, node.name);
+}
+
+template <class Codec>
+void fields(Codec& codec, stalled_work& work) {
+  codec.choice(work.kind, work_kind::leave);
+  codec(work.operation, work.partition, work.node, work.cause);
+  time_span(codec, work.stalled_for);
+}
+
+template <class Codec>
+void fields(Codec& codec, resting_replica& replica) {
+  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes);
+}
+
+/// Encodes a number that may be negative.
+template <class Codec>
+void signed_number(Codec& codec, std::int64_t& number) {
+  auto bits = static_cast<std::uint64_t>(number);
+  codec(bits);
+  number = static_cast<std::int64_t>(bits);
 }
 
 template <class Codec>
@@ -49,6 +79,13 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.partitions);
   codec.list(node.disconnected);
   codec.list(node.refusals);
+  codec.flags(node.superseded);
+  codec.list(node.resting);
+  codec(node.version, node.descriptors, node.descriptors_max);
+  signed_number(codec, node.certificate_seconds);
+  signed_number(codec, node.certificate_seconds_left);
+  codec.list(node.stalled);
+  codec(node.disk_bytes, node.disk_free_bytes, node.disk_full, node.disk_shortage, node.log_failure);
 }
 
 bytes encode(const node_status& what) {

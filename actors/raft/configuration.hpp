@@ -19,6 +19,9 @@
 
 namespace kommander {
 
+/// Type of the `config` entries that `recover_offline` writes.
+inline constexpr const char* recovery_entry_type = "recovered";
+
 /// Maximum number of nodes in each list of a configuration.
 inline constexpr std::size_t configuration_nodes_max = 64;
 

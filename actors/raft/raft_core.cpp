@@ -48,6 +48,8 @@ void raft_core::step(const raft_message& message) {
     return;
   if (message.from == options_.self || message.is_between_nodes() || !is_relevant(message))
     return;
+  if (doubts_.asks_voters() && !concerns_quarantine(message))
+    return;
   woken_by(message);
   if (!may_act_on(message)) {
     ++unknown_senders_;
@@ -331,7 +333,7 @@ bool raft_core::expect(bool condition, const char* invariant) {
 // -- writes and messages that wait for them ---------------------------------------------------------------------------
 
 void raft_core::save_state(raft_term term, node_id vote) {
-  state_ = {term, vote, state_.incomplete};
+  state_ = {term, vote, state_.incomplete, state_.unconfirmed};
   out_.state = state_;
   state_write_ = last_write_ + 1;
 }

@@ -87,7 +87,7 @@ bool raft_core::may_act_on(const raft_message& message) const {
 /// True for a voter, and for a node with an uncommitted removal in its log: the others may be unable to win without
 /// that entry (thesis, section 4.2.2). It then does not count its own vote.
 bool raft_core::may_campaign() const noexcept {
-  return !is_quarantined() && !receiver_.is_importing()
+  return !is_quarantined() && !receiver_.is_importing() && doubts_.permit(log_.last_position())
          && (group().is_voter(options_.self) || configurations_.at(commit_).is_voter(options_.self)
              || now_ >= last_resort());
 }

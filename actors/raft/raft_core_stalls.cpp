@@ -69,6 +69,7 @@ void raft_core::step(const machine_input& input) {
   if (has_failed() || disk_.machine_hangs == input.hangs)
     return;
   disk_.machine_hangs = input.hangs;
+  doubts_.machine_holds({}); // the other voters may need this vote
   disk_.machine_since = now_;
   auto* self = std::get_if<leader>(&role_);
   if (self != nullptr && !disk_.is_impaired())

@@ -93,6 +93,10 @@ struct machine_holds_input {
   log_index index;
 };
 
+/// Lets the log of a single voter continue after the index of the last `machine_holds_input`, although it lacks the entries
+/// before. The first such input commits the log. The second one, when all of it is applied, installs the new boundary.
+struct jump_input {};
+
 /// The log may drop the entries up to `index`: the state machine holds them durably. `index` was the last of an
 /// `apply`. The core keeps the entries that it still needs.
 struct compact_input {

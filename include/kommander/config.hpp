@@ -81,7 +81,9 @@ struct raft_config {
   std::uint64_t learner_promotion_lag = 10;
   std::chrono::milliseconds learner_promotion_stable_window{3000};
   std::chrono::milliseconds dead_member_eviction_grace{120'000};
+  std::uint32_t eviction_voters_min = 3;
   std::chrono::milliseconds start_record_interval{60'000};
+  bool trust_moved_log = false;
 
   // Balance of leaders and replicas
   bool enable_leader_balancer = true;
@@ -125,15 +127,19 @@ struct raft_config {
   std::size_t wal_node_queue_entries_max = 65'536;
   std::size_t wal_node_queue_bytes_max = std::size_t{64} << 20;
   std::chrono::milliseconds disk_stall_timeout{1000};
+  std::uint64_t disk_reserve_bytes = std::uint64_t{1} << 30;
   std::chrono::milliseconds machine_stall_timeout{5000};
 
   // Compaction and snapshots
   std::uint64_t compact_every_operations = 10'000;
   std::uint64_t compact_every_bytes = std::uint64_t{64} << 20;
   std::uint64_t max_entries_per_compaction = 5000;
+  std::uint64_t log_tail_bytes_max = std::uint64_t{256} << 20;
+  std::uint64_t node_tail_bytes_max = std::uint64_t{1} << 30;
+  std::chrono::milliseconds log_tail_grace{300'000};
   std::size_t snapshot_sessions_max = 8;
   std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
-  std::uint64_t snapshot_bytes_max = std::uint64_t{512} << 20;
+  std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
   std::chrono::milliseconds snapshot_step_timeout{120'000};
 
   security_config security;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kommander/detail/caf_compat.hpp"
+#include "kommander/diagnosis.hpp"
 #include "kommander/hlc.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/proposals.hpp"
@@ -20,8 +21,12 @@ namespace kommander {
 
 // -- leaders and reads ------------------------------------------------------------------------------------------------
 
+/// Maximum number of requests of one kind that wait at a node. Further ones get `proposal_queue_full`.
+inline constexpr std::size_t waiting_requests_max = 16'384;
+
 /// Waits until one leader has led `partition` for `stable_for` and has committed in its term. After `timeout` the
-/// answer is `proposal_timeout`, or `transfer_in_progress` if this node is handing over.
+/// answer is `proposal_timeout`, or `transfer_in_progress` if this node is handing over. A wait ends with its caller,
+/// and after 24 h at the latest.
 struct wait_for_leader {
   partition_id partition;
   std::chrono::milliseconds stable_for{0};  ///< Minimum time with the same leader.
@@ -240,6 +245,7 @@ struct peer_contact {
   bool suspected = false;                  ///< True if it does not answer, or is declared dead.
   bool heard = false;                      ///< True if it has sent a message since the start of this node.
   std::chrono::milliseconds silent_for{0}; ///< Time since its last message of any kind. 0 unless `heard`.
+  bool other_disk = false;                 ///< True if that message came from a disk that the roster lacks.
 };
 
 struct membership {
@@ -266,16 +272,18 @@ struct change_membership {
   membership_change what = membership_change::leave; ///< Kind of the change.
   node_id node;                                      ///< 0: the node that receives the request.
   roster_version expected;                           ///< If set: `stale_membership` unless it is the current one.
-  std::chrono::milliseconds timeout{60'000};         ///< Time after which the request ends.
+  /// Time after which the request ends. For a leave or a removal, only the time without progress counts.
+  std::chrono::milliseconds timeout{60'000};
 };
 
 /// Transfers the node's leaderships, removes it from all partitions, and then from the cluster. The node keeps running
-/// and can be stopped after the answer. After a timeout it remains a member. The last voter cannot leave and gets
-/// `insufficient_voters`; to end a cluster, stop its nodes. The last voter with the application's data of partition 0
-/// gets `snapshot_required`.
+/// and can be stopped after the answer. After `timeout` without progress it remains a member. `insufficient_voters`: a
+/// partition would lose its majority of voters that are up to date, or the node is the last voter; to end a cluster,
+/// stop its nodes. The last voter with the application's data of partition 0 gets `snapshot_required`.
 change_membership leave_cluster(std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// Removes any node, which may be dead. If it runs or returns, it joins again by itself.
+/// Removes any node, which may be dead. If it runs or returns, it joins again by itself. The refusals are those of
+/// `leave_cluster`. Removals at the same time are checked one after the other.
 change_membership remove_member(node_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
 /// Begins the maintenance of a node: it transfers its leaderships and takes none, but stays a voter. It can then be
@@ -287,7 +295,7 @@ change_membership begin_maintenance(node_id node, std::chrono::milliseconds time
 /// Ends the maintenance of a node. The balancer then returns leaderships to it.
 change_membership end_maintenance(node_id node, std::chrono::milliseconds timeout = std::chrono::seconds{60});
 
-/// `success`: the change is complete. `insufficient_voters` (no voter would remain), `snapshot_required` (data of
+/// `success`: the change is complete. `insufficient_voters` (no majority would remain), `snapshot_required` (data of
 /// partition 0 would be lost), `member_not_found`, `stale_membership`, `concurrent_membership_change`: nothing has
 /// changed. `proposal_timeout`: the change may still happen, unless `reason` says that it was withdrawn.
 struct membership_result {
@@ -296,8 +304,9 @@ struct membership_result {
   std::string reason;     ///< Explanation for the user; empty on success.
 };
 
-/// Waits until this node is a voter and its partitions are restored and have a leader. After `join_timeout`, `reason`
-/// names the cause. `snapshot_required`: no state machine exports data that this node needs. See also `join_progress`.
+/// Waits until this node votes in all its partitions, and each one is restored and has a leader. A partition that this
+/// node leads then accepts proposals. After `join_timeout` without progress, `reason` names the cause.
+/// `snapshot_required`: no state machine exports data that this node needs. See also `join_progress`.
 struct join {};
 
 /// Stops all partitions, answers open requests, closes the log and the transport, and then answers.
@@ -312,7 +321,7 @@ struct operation_result {
 struct get_status {
   std::vector<partition_id> partitions = {};
   node_id node = {};    ///< Member to describe. 0: the node that receives the request.
-  bool leading = false; ///< True: of all partitions, only those that the node leads, and those that have failed there.
+  bool brief = false;   ///< True if quiescent replicas without a problem appear only in `node_status::resting`.
 };
 
 /// Returns the state of one partition on this node, as a `partition_status`.
@@ -363,6 +372,19 @@ enum class snapshot_progress : std::uint8_t {
 
 std::string_view to_string(snapshot_progress x) noexcept;
 
+/// Reason why a compaction that is due removes no entries.
+enum class compaction_obstacle : std::uint8_t {
+  none = 0,             ///< No compaction is due, or it advances.
+  no_durable_index = 1, ///< The state machine reports no durable index, and there is no newer checkpoint.
+  machine_lags = 2,     ///< The state machine does not hold the next entries durably yet.
+  hold = 3,             ///< An actor or a reader at the HTTP port retains the entries.
+  follower = 4,         ///< A follower lacks the entries, and they fit into `log_tail_bytes_max`.
+  snapshot = 5,         ///< A peer receives a snapshot, and needs the entries after it.
+  write_failed = 6,     ///< The last write of the compaction has failed. The replica repeats it.
+};
+
+std::string_view to_string(compaction_obstacle x) noexcept;
+
 /// State of a peer, as its leader knows it.
 struct peer_status {
   node_id peer;
@@ -375,6 +397,11 @@ struct peer_status {
   snapshot_progress snapshot = snapshot_progress::none; ///< State of the snapshot transfer.
   std::uint64_t snapshot_bytes = 0;                     ///< Sent bytes of the current snapshot.
   std::string name = {};                                ///< Name of the peer. Empty: not known.
+  std::string problem = {}; ///< Why its snapshot waits or has failed, or why it gets no entries. Empty: no known cause.
+  bool quarantined = false; ///< True if the peer has reported that its log may lack acknowledged entries.
+  bool votes = false;       ///< True if the peer is a voter in the group's own configuration.
+  /// Time for which the peer has lacked entries, while neither `match` nor `snapshot_bytes` has advanced.
+  std::chrono::milliseconds stalled_for{0};
 };
 
 /// Load of a partition.
@@ -405,9 +432,11 @@ struct partition_status {
   log_index applied;                   ///< Last entry applied on this node.
   std::uint64_t waiting_proposals = 0; ///< Unanswered proposals.
   std::uint64_t pending_tickets = 0;   ///< Manual proposals without a decision, as applied on this node.
-  std::uint64_t sessions = 0;          ///< Client sessions, including expired ones.
+  std::uint64_t sessions = 0;          ///< Client sessions with remembered answers, including expired ones.
+  std::uint64_t counted_sessions = 0;  ///< Sessions that cannot make room. The limit is `counted_sessions_max`.
   log_index checkpoint;                ///< Index of the last checkpoint applied on this node.
   bool ready = false;                  ///< True if this node leads and accepts proposals.
+  bool votes = false;                  ///< True if this replica, with this disk, is a voter in its own configuration.
   bool restored = false;               ///< True if everything that was committed at the node's start is delivered.
   bool quiesced = false;               ///< True if the partition is quiescent: no heartbeats, no timers.
   partition_load load;
@@ -415,7 +444,24 @@ struct partition_status {
   bool quarantined = false;       ///< True if the log may lack acknowledged entries. The replica then does not vote.
   std::vector<peer_status> peers; ///< State of the peers; only on the leader.
   std::string failure;            ///< Reason why the partition or its state machine has stopped; empty: both work.
+  std::uint64_t log_bytes = 0;    ///< Estimated size of this replica's log.
+  std::uint64_t state_bytes = 0;  ///< Size of the state, as the state machine reports it. 0: not reported.
   status code = status::success;  ///< Another status: this node has no such replica, and `failure` has the reason.
+  std::string quarantine_reason = {}; ///< Cause of the quarantine, and the condition for its end. Empty: not quarantined.
+  compaction_obstacle compaction = compaction_obstacle::none; ///< Reason why a due compaction does not advance.
+  std::chrono::milliseconds compaction_stalled_for{0};        ///< Time for which it has been due without progress.
+  /// Time for which `applied` has not advanced although it is below `commit`, or on a leader `commit` below `last`.
+  std::chrono::milliseconds stalled_for{0};
+  std::vector<node_id> voters = {};        ///< Voters of the group's own current configuration.
+  std::vector<node_id> former_voters = {}; ///< During a joint configuration: the old voters, which also need a majority.
+};
+
+/// Quiescent replica without a problem: it has applied all entries.
+struct resting_replica {
+  partition_id partition;
+  node_id leader;
+  std::uint64_t log_bytes = 0;   ///< As in `partition_status`.
+  std::uint64_t state_bytes = 0; ///< As in `partition_status`.
 };
 
 struct node_status {
@@ -435,6 +481,24 @@ struct node_status {
   std::vector<node_id> disconnected;        ///< Members to which this node has no connection.
   /// One sentence for each disconnected member that runs, but refuses this node or is refused by it.
   std::vector<std::string> refusals = {};
+  /// True if a member knows another start of this node's disk. This process then takes no part in its cluster any longer.
+  bool superseded = false;
+  /// Work without progress, the oldest first; at most 64. Only the leader of partition 0 reports it.
+  std::vector<stalled_work> stalled = {};
+  std::vector<resting_replica> resting = {}; ///< Only with `get_status::brief`, ascending.
+  std::string version = {};                  ///< Release of the library, for example "0.1.0".
+  std::uint64_t descriptors = 0;             ///< Open file descriptors of the process.
+  std::uint64_t descriptors_max = 0;         ///< Their limit. 0: unknown.
+  std::int64_t certificate_seconds = 0;      ///< Whole life of the node's certificate. 0: it has none.
+  std::int64_t certificate_seconds_left = 0; ///< Rest of this life. Negative: the certificate has expired.
+  std::uint64_t disk_bytes = 0;      ///< Size of the log's file system. 0: unknown.
+  std::uint64_t disk_free_bytes = 0; ///< Free space of that file system.
+  /// True if the disk of the log or of the state machine has less room than `disk_reserve_bytes`. The node then refuses
+  /// proposals with `status::disk_full`.
+  bool disk_full = false;
+  std::string disk_shortage = {}; ///< With `disk_full`: one sentence with the directory, its room and the reserve.
+  /// Reason why the log refuses all writes until a restart of the node. Empty: it works, or only waits for space.
+  std::string log_failure = {};
 };
 
 // -- events -------------------------------------------------------------------------------------------------------
@@ -539,7 +603,7 @@ using status_actor =
   cafx::typed<pending_tickets(get_pending_tickets), leader_result(wait_for_leader), leader_result(get_leader),
               leader_result(is_leader), node_status(get_status), partition_status(get_partition_status),
               node_settings(get_settings), node_metrics(get_metrics), partition_map(get_partition_map),
-              membership(get_membership), void(subscribe), void(unsubscribe), void(subscribe_status),
+              membership(get_membership), diagnosis(get_diagnosis), void(subscribe), void(unsubscribe), void(subscribe_status),
               void(unsubscribe_status)>;
 
 /// Node of the cluster: the application's handle for everything.

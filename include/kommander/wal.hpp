@@ -76,6 +76,28 @@ struct partition_write {
   std::optional<state_snapshot> kept = {};       ///< Replaces the previous one. Changes of entries do not affect it.
 };
 
+/// Space for a log on its disk.
+struct wal_space {
+  std::string directory;        ///< Directory of the log. Empty: it is not on a disk.
+  std::uint64_t disk_bytes = 0; ///< Size of the file system. 0: unknown.
+  std::uint64_t free_bytes = 0; ///< Free space of the file system.
+  std::uint64_t room_bytes = 0; ///< Bytes that the log can still take. They include unused space within its files.
+};
+
+/// Sign that a log once held more writes than it holds now.
+struct lost_end {
+  std::string evidence;    ///< The sign, as a sentence without a period. Empty: there is none.
+  bool has_values = false; ///< True if a lost write may be one of `set_metadata`.
+};
+
+/// Facts that tell the files of a log from a copy of them. 0: unknown.
+struct log_place {
+  std::uint64_t birth = 0; ///< Time of the files' creation. A copy of the files has another one.
+  std::uint64_t mount = 0; ///< Digest of the machine's boot, the device and the inode. Equal only for the same files.
+
+  friend bool operator==(const log_place&, const log_place&) = default;
+};
+
 /// Write-ahead log for many partitions. Applications may implement their own. It must pass the cases of
 /// kommander/testing/wal_conformance.hpp.
 ///
@@ -87,7 +109,8 @@ struct partition_write {
 ///   [opening]     either fault while the log was being opened: as before the opening
 ///   [failing]     disk failed (EIO): all of it or nothing, and no later call succeeds. Unreadable data cause an
 ///                 error, and are complete once they are readable again
-///   [full]        disk full (ENOSPC): as [failing]
+///   [full]        disk full (ENOSPC): as [failing]. With the error `status::disk_full`, the node waits for room,
+///                 destroys the log, opens it again, and repeats the call unless the disk has it
 ///   [flipped]     a bit of a record has changed: `damage` or an error names the record
 ///   [memory]      log in memory, discarded or with a failed write: nothing of the failed call
 ///
@@ -123,6 +146,27 @@ public:
   virtual result<std::string> get_metadata(const std::string& key) = 0;
   virtual result<done> set_metadata(const std::string& key, const std::string& value) = 0;
 
+  /// Measures the space for the log. The node calls it several times per second. Without it, the node keeps no reserve.
+  virtual wal_space space() {
+    return {};
+  }
+
+  /// Returns the sign that writes are missing although their calls had returned. No fault in the list above leaves one. The
+  /// sign stays over further writes and openings, until `forget_loss`. The default knows no such signs.
+  [[nodiscard]] virtual lost_end loss() const {
+    return {};
+  }
+
+  /// Removes the sign durably. The node calls it when the quarantine of all its replicas is durable.
+  virtual result<done> forget_loss() {
+    return done{};
+  }
+
+  /// Returns the place of the log's files. With the default, only another address shows that a log has moved.
+  [[nodiscard]] virtual log_place place() const {
+    return {};
+  }
+
   /// Returns the number of syncs by `write` since the log was opened.
   [[nodiscard]] virtual std::uint64_t sync_count() const noexcept = 0;
 
@@ -132,7 +176,7 @@ public:
   }
 };
 
-/// Opens a log. `spawn_raft` calls it once, on the caller's thread.
+/// Opens a log. `spawn_raft` calls it on the caller's thread. After a full disk, a thread of the node calls it again.
 using wal_factory = std::function<result<std::unique_ptr<wal>>()>;
 
 struct rocksdb_wal_options {

@@ -71,6 +71,10 @@ json peer_value(const peer_status& from, const member_names& names) {
           {"recently_active", from.recently_active},
           {"silent_for_ms", from.silent_for.count()},
           {"state", to_string(from.state)},
+          {"votes", from.votes},
+          {"quarantined", from.quarantined},
+          {"stalled_for_ms", from.stalled_for.count()},
+          {"problem", from.problem},
           {"snapshot", to_string(from.snapshot)},
           {"snapshot_bytes", from.snapshot_bytes}};
 }
@@ -146,6 +150,38 @@ json to_json(const membership& from) {
   return result;
 }
 
+// -- the diagnosis ----------------------------------------------------------------------------------------------------
+
+static json numbers_of(const std::vector<partition_id>& ids) {
+  auto result = json::array();
+  for (auto id : ids)
+    result.push_back(id.value());
+  return result;
+}
+
+json to_json(const std::vector<finding>& from, const member_names& names) {
+  auto result = json::array();
+  for (const auto& each : from)
+    result.push_back({{"code", to_string(each.code)},
+                      {"severity", to_string(each.severity)},
+                      {"node", names(each.node)},
+                      {"partitions", numbers_of(each.partitions)},
+                      {"text", each.text},
+                      {"remedy", each.remedy}});
+  return result;
+}
+
+json to_json(const diagnosis& from, const member_names& names) {
+  json result{{"node", names(from.node)},
+              {"takes_writes", from.takes_writes()},
+              {"ready", from.is_ready()},
+              {"findings", to_json(from.findings, names)}};
+  if (const auto& verdict = from.without; verdict.safe || !verdict.reason.empty())
+    result["without"] = {
+      {"can_stop", verdict.safe}, {"partitions", numbers_of(verdict.partitions)}, {"reason", verdict.reason}};
+  return result;
+}
+
 // -- partitions -------------------------------------------------------------------------------------------------------
 
 json to_json(const partition_status& from, const member_names& names) {
@@ -164,12 +200,22 @@ json to_json(const partition_status& from, const member_names& names) {
           {"waiting_proposals", from.waiting_proposals},
           {"pending_tickets", from.pending_tickets},
           {"sessions", from.sessions},
+          {"counted_sessions", from.counted_sessions},
           {"ready", from.ready},
           {"restored", from.restored},
           {"quiesced", from.quiesced},
           {"snapshot_required", from.snapshot_required},
           {"quarantined", from.quarantined},
+          {"log_bytes", from.log_bytes},
+          {"state_bytes", from.state_bytes},
+          {"quarantine_reason", from.quarantine_reason},
           {"failure", from.failure},
+          {"voters", names(from.voters)},
+          {"former_voters", names(from.former_voters)},
+          {"stalled_for_ms", from.stalled_for.count()},
+          {"holds", from.holds},
+          {"compaction", to_string(from.compaction)},
+          {"compaction_stalled_for_ms", from.compaction_stalled_for.count()},
           {"load", load_value(from.load)},
           {"peers", std::move(peers)}};
 }
@@ -181,15 +227,30 @@ json to_json(const node_status& from, const member_names& names) {
   auto disconnected = json::array();
   for (auto peer : from.disconnected)
     disconnected.push_back(names(peer));
+  auto stalled = json::array();
+  for (const auto& work : from.stalled)
+    stalled.push_back({{"kind", to_string(work.kind)},
+                       {"operation", work.operation.value()},
+                       {"partition", work.partition.value()},
+                       {"node", work.node ? json(names(work.node)) : json()},
+                       {"stalled_for_ms", work.stalled_for.count()},
+                       {"cause", work.cause}});
   return {{"node", names(from.self.id)},
           {"address", to_string(from.self.address)},
           {"cluster_id", from.cluster_id},
           {"maintenance", from.maintenance},
           {"disconnected", std::move(disconnected)},
           {"refusals", from.refusals},
+          {"superseded", from.superseded},
+          {"stalled", std::move(stalled)},
           {"syncs", from.syncs},
           {"group_writes", from.group_writes},
           {"writes", from.writes},
+          {"disk_bytes", from.disk_bytes},
+          {"disk_free_bytes", from.disk_free_bytes},
+          {"disk_full", from.disk_full},
+          {"disk_shortage", from.disk_shortage},
+          {"log_failure", from.log_failure},
           {"queued_entries", from.queued_entries},
           {"queued_bytes", from.queued_bytes},
           {"wal_queue_entries", from.wal_queue_entries},

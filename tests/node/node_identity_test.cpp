@@ -204,3 +204,40 @@ CAF_TEST(the name of a leaving member and new names are free) {
   newcomer.node = id(3);
   CAF_CHECK_EQUAL(self.objection(newcomer, {"third", 7003}, &map), "");
 }
+
+namespace {
+
+/// Card of node 3, which knows this start of a node.
+node_card telling(node_id of, known_start start) {
+  node_card teller{id(3), own_cluster, 1, {3}};
+  teller.known[of] = start;
+  return teller;
+}
+
+} // namespace
+
+CAF_TEST(a connected process is superseded as soon as a member tells of a later start) {
+  auto self = first_node();
+  CAF_CHECK_EQUAL(self.objection(card(5), second_address, nullptr), "");
+  CAF_CHECK(self.card().known.at(id(2)) == (known_start{5, 7, 0}));
+  CAF_CHECK_EQUAL(self.objection(telling(id(2), {5, 7, 3}), {"third", 7003}, nullptr), ""); // only a renewal
+  CAF_CHECK(self.may_take_from(id(2)));
+  CAF_CHECK_EQUAL(self.objection(telling(id(2), {6, 8, 0}), {"third", 7003}, nullptr), "");
+  CAF_CHECK(self.is_superseded(id(2)) && !self.may_take_from(id(2)));
+  CAF_CHECK(says(self.objection(card(5), second_address, nullptr), "old copy"));
+  auto successor = card(6);
+  successor.start_values = {8, 7};
+  CAF_CHECK_EQUAL(self.objection(successor, second_address, nullptr), "");
+  CAF_CHECK(!self.is_superseded(id(2)) && self.may_take_from(id(2)));
+}
+
+CAF_TEST(a process ends its part when a member of its cluster tells of another start of its disk) {
+  auto self = first_node();
+  self.objection(telling(id(1), {1, 1, 0}), {"third", 7003}, nullptr);
+  auto stranger = telling(id(1), {2, 9, 0});
+  stranger.cluster = 0;
+  self.objection(stranger, {"third", 7003}, nullptr);
+  CAF_CHECK(!self.is_replaced());
+  self.objection(telling(id(1), {2, 9, 0}), {"third", 7003}, nullptr);
+  CAF_CHECK(self.is_replaced());
+}

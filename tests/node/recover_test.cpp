@@ -450,7 +450,7 @@ CAF_TEST(a recovery after a crash has no quorum in the old cluster and can be re
     for (std::uint64_t partition : {0, 1, 2, 4})
       CAF_CHECK(node.present(partition).is_only_voter(d3));
   }
-  CAF_CHECK_EQUAL(steps, 6);
+  CAF_CHECK_EQUAL(steps, 7);
 }
 
 CAF_TEST(two separate recoveries give the cluster different ids) {

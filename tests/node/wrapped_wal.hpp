@@ -20,6 +20,22 @@ public:
   /// A failure becomes the result of the call, which then has no effect.
   std::function<result<done>()> before_change = []() -> result<done> { return done{}; };
 
+  lost_end lost;   ///< Result of `loss`.
+  log_place files; ///< Result of `place`.
+
+  [[nodiscard]] lost_end loss() const override {
+    return lost;
+  }
+
+  result<done> forget_loss() override {
+    lost = {};
+    return done{};
+  }
+
+  [[nodiscard]] log_place place() const override {
+    return files;
+  }
+
   result<recovered_partition> recover(partition_id partition) override {
     auto found = inner_->recover(partition);
     if (found)

@@ -7,6 +7,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/process/harness/disks.hpp"
+#include "tests/process/harness/program.hpp"
 
 using namespace process_test;
 
@@ -97,7 +98,6 @@ CAF_TEST(a volume moves to another host while its old process hangs) {
     auto moved = user.leader_of(1, 0).node; // a leader may believe for longest that it leads
     servers.pause(moved);
     auto old_process = std::move(servers.process(moved));
-    old_process.lose_disk();
     auto volume = servers.scratch() / "volume";
     copy_disk(servers.wal_path(moved), volume); // the old process keeps its lock on the old folder
     servers.wal_path(moved) = volume;
@@ -107,10 +107,57 @@ CAF_TEST(a volume moves to another host while its old process hangs) {
     user.follow(moved);
     await_vote(servers, user, moved, {0, 1, 2});
     user.await_progress(100);
-    old_process.signal(SIGCONT); // it may be connected to a member that does not know its successor yet
+    old_process.signal(SIGCONT);
+    CAF_CHECK(eventually([&] { return servers.output_of(moved).find("takes no part") != std::string::npos; }));
     user.await_progress(100);
     for (std::size_t i = 0; i < servers.size(); ++i)
       await_vote(servers, user, i, {0, 1, 2});
     CAF_CHECK_EQUAL(user.verdict(), "");
+  });
+}
+
+CAF_TEST(a copy that the first member has accepted loses nothing when the old leader continues) {
+  with_cluster({.partitions = 2}, [](cluster& servers, client& user) {
+    user.run();
+    user.await_progress(100);
+    auto copied = user.leader_of(1, 0).node;
+    auto first = (copied + 1) % 3;
+    auto second = (copied + 2) % 3;
+    servers.pause(copied);
+    servers.kill(second); // so it knows only the old process
+    outsider clone{servers, copied, cluster::name_of(copied)};
+    copy_disk(servers.wal_path(copied), clone.wal_path());
+    clone.start({member_of(servers, first), member_of(servers, second)});
+    CAF_REQUIRE(eventually([&] { return clone.says(to_string(servers.raft_address(first)) + ": connected"); }));
+    servers.resume(copied);
+    servers.start(second);
+    CAF_CHECK(eventually([&] { return user.status(copied).superseded; }));
+    user.await_progress(100);
+    CAF_CHECK(clone.terminate() == ending{});
+    replace_disk(servers, user, copied); // the remedy if the original is to stay
+    CAF_CHECK_EQUAL(user.verdict(), "");
+  });
+}
+
+CAF_TEST(a single server with a cut log fails its check and its start until it is recovered) {
+  with_cluster({.nodes = 1, .partitions = 1}, [](cluster& servers, client& user) {
+    user.run();
+    user.await_progress(60);
+    user.drain();
+    CAF_CHECK(servers.terminate(0) == ending{});
+    auto file = servers.wal_path(0) + "/segment-1.log";
+    std::filesystem::resize_file(file, read_file(file).find_last_not_of('\0') - 1000);
+    auto line = servers.command_line(0);
+    for (auto words : {"recover --force", "has lost its end"}) {
+      auto refused = run_program(servers.scratch(), line);
+      CAF_CHECK(refused.end && refused.end != ending{} && refused.says(words));
+      line.push_back("--check");
+    }
+    auto recovered =
+      run_ctl(servers, {}, {"recover", "n1", "--yes", "--force", "--reason=cut", "--wal-path=" + servers.wal_path(0)});
+    CAF_MESSAGE(recovered.output);
+    CAF_CHECK(recovered.end == ending{});
+    servers.start(0);
+    user.await_ready(0);
   });
 }

@@ -144,3 +144,45 @@ CAF_TEST(a follower reports whether its log may lack entries) {
     CAF_CHECK(!says());
   }
 }
+
+CAF_TEST(a replica votes only after the answer of its state machine or when that hangs) {
+  for (auto hangs : {false, true}) {
+    raft_core_start start;
+    start.recovered = recovered_log(1);
+    start.awaits_machine = true;
+    owner x{options_for({1, 2, 3}), start};
+    x.advance(3 * x.core.options().election_timeout_max);
+    CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
+    CAF_CHECK(!votes(x));
+    hangs ? x.core.step(machine_input{true}) : x.core.step(machine_holds_input{log_index{1}});
+    CAF_CHECK(votes(x));
+  }
+}
+
+CAF_TEST(a single voter does not lead with a log that is shorter than its state machine) {
+  for (std::uint64_t held : {3u, 4u}) {
+    raft_core_start start;
+    start.recovered = recovered_log(3);
+    start.awaits_machine = true;
+    owner x{options_for({1}), start};
+    x.advance(milliseconds{100});
+    x.carry_out();
+    CAF_CHECK_EQUAL(x.core.log().last().value(), 3u); // a no-op would hide a part of the loss
+    x.core.step(machine_holds_input{log_index{held}});
+    x.carry_out();
+    CAF_CHECK_EQUAL(x.core.is_leader(), held == 3);
+  }
+}
+
+CAF_TEST(an unconfirmed replica needs so many answers that the other voters have no majority with its old process) {
+  for (auto [voters, needed] : {std::pair{1u, 0u}, {2u, 1u}, {3u, 2u}, {4u, 2u}, {5u, 3u}, {7u, 4u}}) {
+    group_configuration group;
+    for (std::uint64_t i = 1; i <= voters; ++i)
+      group.voters.emplace_back(i);
+    replica_doubts doubts{true};
+    unsigned answers = 0;
+    while (!doubts.conclude(group, node_id{1}))
+      doubts.heard(node_id{++answers + 1u}, {});
+    CAF_CHECK_EQUAL(answers, needed);
+  }
+}

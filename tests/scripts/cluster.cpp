@@ -113,6 +113,15 @@ void cluster::roll_back(node_id node, log_index first) {
   disk_of_crashed(node).cut(first);
 }
 
+void cluster::copy_disk(node_id node) {
+  at(node).copy = at(node).disk;
+}
+
+void cluster::use_copy(node_id node) {
+  auto& moved = disk_of_crashed(node) = at(node).copy;
+  moved.state.unconfirmed = true;
+}
+
 std::vector<node_id> cluster::nodes() const {
   std::vector<node_id> result;
   for (const auto& [node, m] : members_)

@@ -63,6 +63,10 @@ public:
   void damage(node_id node, log_index first);
   void roll_back(node_id node, log_index first);
 
+  /// Copies the disk of a node. `use_copy` puts it into the crashed node, which notices that its log has moved.
+  void copy_disk(node_id node);
+  void use_copy(node_id node);
+
   [[nodiscard]] std::vector<node_id> nodes() const;
 
   // -- time ------------------------------------------------------------------------------------------------------
@@ -174,6 +178,7 @@ private:
     unsigned starts = 0;
     time_point now{};
     scripts::disk disk;
+    scripts::disk copy; ///< See `copy_disk`.
     std::unique_ptr<raft_core> core; ///< Null if the node is down.
     std::deque<pending_write> writes;
     std::deque<log_index> applies;

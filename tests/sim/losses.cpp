@@ -108,8 +108,14 @@ void data_losses::lose_syncs() {
   for (auto p = context_.settings.first_partition(); p <= context_.settings.partitions; ++p) {
     partition_id partition{p};
     auto left = victim.disk().rolled_back(partition, random_.below(sim_disk::undo_max + 1));
-    if (left.writes == victim.disk().image(partition).writes || !can_do_without(victim.id(), partition, left))
+    if (left.writes == victim.disk().image(partition).writes)
       continue;
+    if (!can_do_without(victim.id(), partition, left)) {
+      if (!can_strike(victim.id()))
+        continue;
+      damaged_[victim.id().value()] = true;
+      left.state.incomplete = left.state.unconfirmed = true; // the log's mark shows the loss to the node
+    }
     lost = true;
     replace(victim, partition, std::move(left));
   }

@@ -275,7 +275,7 @@ CAF_TEST(an incomplete write never shows an old record of the same place) {
     auto files = image_of(path);
     for (auto& [name, content] : files) {
       const auto& old = before[name];
-      if (old.size() != content.size() || old == content)
+      if (old.size() != content.size() || old == content || name == end_mark_file)
         continue;
       auto begin = std::ranges::mismatch(content, old).in1 - content.begin();
       auto next_sector = (static_cast<std::size_t>(begin) / 512 + 1) * 512;

@@ -86,7 +86,10 @@ void encode(std::string& out, partition_id partition, const entry& x) {
 
 void encode(std::string& out, partition_id partition, const hard_state& x) {
   encode_record(out, tag::hard_state, partition,
-                [&](byte_writer& writer) { writer(x.current_term, x.voted_for, x.incomplete); });
+                [&](byte_writer& writer) {
+                  writer(x.current_term, x.voted_for);
+                  writer.flags(x.incomplete, x.unconfirmed);
+                });
 }
 
 void encode_commit(std::string& out, partition_id partition, log_index commit) {
@@ -116,7 +119,8 @@ verdict decode(const bytes& record, partition_id partition, log_index index, ent
 
 verdict decode(const bytes& record, partition_id partition, hard_state& x) {
   return decode_record(record, tag::hard_state, partition, x, [](byte_reader& reader, hard_state& found) {
-    reader(found.current_term, found.voted_for, found.incomplete);
+    reader(found.current_term, found.voted_for);
+    reader.flags(found.incomplete, found.unconfirmed);
     return true;
   });
 }

@@ -8,7 +8,7 @@
 ///
 ///   tag   meaning                  key                    content
 ///   'e'   entry                    'e' partition index    entry: index, term, time, kind, [origin,] type, payload
-///   's'   term and vote            's' partition          current_term, voted_for, incomplete (varints)
+///   's'   term and vote            's' partition          current_term, voted_for (varints), 1: incomplete + 2: unconfirmed
 ///   'c'   commit hint              'c' partition          index (varint)
 ///   'b'   boundary of compaction   'b' partition          index, term (varints)
 ///   'e'   copy of a config entry   'g' partition index    the same entry; remains after compaction, or is a snapshot's

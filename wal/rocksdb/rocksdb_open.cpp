@@ -141,6 +141,7 @@ result<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, const ro
     std::shared_ptr<rocksdb::Env> env{rocksdb::NewCompositeEnv(patient)};
     if (auto checked = check_unused(path, *env); !checked)
       return checked.error();
+    auto is_new = adapter_in(path).empty();
     rocksdb::DB* opened = nullptr;
     auto limiter = std::make_shared<flush_rate_limiter>();
     auto status_of_open = rocksdb::DB::Open(database_options(path, options, env.get(), limiter), path, &opened);
@@ -152,6 +153,8 @@ result<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, const ro
                                                      std::move(database), options.sync_writes}};
     if (auto checked = log->check_format(); !checked)
       return checked.error();
+    if (auto marked = log->mark_.open(path, {is_new, log->database_->GetLatestSequenceNumber()}); !marked)
+      return marked.error();
     if (!options.sync_writes)
       warn_about_missing_syncs(path);
     return std::unique_ptr<wal>{std::move(log)};

@@ -111,6 +111,7 @@ void partition_impl::after_delivery() {
     step(applied_input{handled});
     batcher_.answering(waiting - core_.waiting_proposals());
   }
+  jump_to_machine();
   std::erase_if(late_, [this](late_answer& late) { return try_answer(late); });
   if (restored() && !restore_published_) {
     restore_published_ = true;
@@ -163,6 +164,8 @@ void partition_impl::on_applied(const applied& reply) {
   if (!works())
     return;
   parts_.counters->applies.note(now() - delivered_at_);
+  if (reply.state_bytes != 0)
+    state_bytes_ = reply.state_bytes;
   note_refusals(reply);
   delivery_.answered();
   compaction_.handled(delivery_.handled(), reply.durable_index);

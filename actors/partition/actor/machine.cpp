@@ -34,6 +34,8 @@ void partition_impl::halt_machine(halt_cause cause, std::string reason, log_inde
   halt_ = machine_halt{cause, std::move(reason), entry, outstanding_ticket_, now(), handover_pause_min};
   if (cause == halt_cause::refused_import && core_.is_leader()) // a rollback follows, which a transfer would only delay
     halt_->next_handover += parts_.options.proposal_timeout;
+  if (core_.doubts().awaits_machine()) // partition 0 goes on without its answer
+    step(machine_holds_input{});
   if (given_part_ && cause == halt_cause::silent)
     on_import_result({false, halt_->reason});
   report();

@@ -65,6 +65,8 @@ struct heartbeat {
   /// True if the receiver needs compacted entries, but the sender's state machine does not export its state. Only for
   /// display.
   bool snapshot_required = false;
+  /// Last entry that no peer needs from the sender's log. The receiver keeps later ones, because it may lead next.
+  log_index unneeded = {};
 
   friend bool operator==(const heartbeat&, const heartbeat&) = default;
 };
@@ -76,6 +78,7 @@ struct heartbeat_reply {
   bool saturated = false;     ///< True if the sender's disk queue is full, so that it refuses entries.
   bool quarantined = false;   ///< True if the sender's log may lack acknowledged entries, and it has not caught up.
   bool machine_hangs = false; ///< True if the sender's state machine hangs, has thrown, or still restores.
+  bool disk_full = false;     ///< True if the sender has used up the room on its disk, except for the reserve.
 
   friend bool operator==(const heartbeat_reply&, const heartbeat_reply&) = default;
 };
@@ -99,6 +102,7 @@ struct catch_up_reply {
   bool leads = false; ///< True if the sender leads in its term.
   log_index last;     ///< Last entry of the sender.
   log_index counted;  ///< From a leader: last entry that it counts as durable on the receiver.
+  raft_term last_term = {}; ///< Term of the entry `last`.
 
   friend bool operator==(const catch_up_reply&, const catch_up_reply&) = default;
 };
@@ -154,6 +158,7 @@ struct snapshot_reply {
 struct node_call {
   std::uint64_t id = 0; ///< Returned in the answer. Unique over all restarts of a node.
   bytes body;           ///< See actors/peers/node_request.hpp.
+  node_id target = {};  ///< Node to which the receiver passes the call on. 0: the call is for the receiver.
 
   friend bool operator==(const node_call&, const node_call&) = default;
 };

@@ -8,6 +8,7 @@
 #include <array>
 #include <cstdlib>
 
+#include "actors/common/log.hpp"
 #include "tests/node/identity/world.hpp"
 
 using namespace identity_test;
@@ -42,6 +43,7 @@ public:
   void complete() {
     while (all_.tick() < fault_ticks) {
       all_.step();
+      is_replacing_ = is_replacing_ && !all_vote();
       start_staging();
       for (auto& each : members_)
         disturb(each);
@@ -71,8 +73,12 @@ private:
     return all_.production().at(of.number);
   }
 
+  /// A lost disk never answers a moved one. So the operator trusts a move until that disk is replaced, as the handbook says.
   void start(member& which, const endpoint& address) {
-    if (auto why = all_.start(which.number, address, "production", which.store); !why.empty())
+    all_.trusts_moves = is_replacing_;
+    auto why = all_.start(which.number, address, "production", which.store);
+    all_.trusts_moves = false;
+    if (!why.empty())
       throw violation{"a member does not start: " + why};
     which.where = all_.processes.size() - 1;
     which.address = address;
@@ -123,15 +129,22 @@ private:
     start_copy(which.number); // its name is free now
   }
 
-  /// The next disk may be lost when all members vote with their present ones. A node with a new disk does not know which
-  /// copies the others refuse, so the copies end before.
-  void lose_disk(member& which) {
+  bool all_vote() {
+    if (!all_.is_settled())
+      return false;
     auto voters = all_.voters();
     auto votes = [&](const member& each) {
       return process_of(each).core && std::ranges::count(voters, process_of(each).identity->card().node) == 1;
     };
-    if (!all_.is_settled() || !std::ranges::all_of(members_, votes))
+    return std::ranges::all_of(members_, votes);
+  }
+
+  /// The next disk may be lost when all members vote with their present ones. A node with a new disk does not know which
+  /// copies the others refuse, so the copies end before.
+  void lose_disk(member& which) {
+    if (!all_vote())
       return;
+    is_replacing_ = true;
     ++counts_.losses;
     for (auto copy : running_copies_)
       all_.crash(copy);
@@ -212,7 +225,60 @@ private:
   std::vector<std::size_t> running_copies_;           ///< Positions in `world::processes`.
   std::multimap<std::uint64_t, std::size_t> resumes_; ///< Old processes by the tick at which they continue.
   std::uint64_t staging_at_ = 0;
+  bool is_replacing_ = false; ///< True from the loss of a disk until its successor votes.
 };
+
+/// Copies the disk of a running member, and starts the copy elsewhere while the original goes on, with or without a pause.
+/// Links fail, and other members restart. In the end, the operator ends both processes, and the member returns empty.
+void run_with_twin(std::uint64_t seed, bool trusts_moves) {
+  world all{seed};
+  all.trusts_moves = trusts_moves;
+  auto settle = [&] {
+    for (auto end = all.tick() + calm_ticks; !all.is_settled(); all.step())
+      if (all.tick() > end)
+        throw violation{"production does not recover" + all.describe()};
+  };
+  auto pass = [&](std::uint64_t ticks_max) {
+    for (auto ticks = all.below(ticks_max); ticks > 0; --ticks)
+      all.step();
+  };
+  all.moved = all.production();
+  for (const auto& [number, address] : all.production())
+    all.start(number, address, "production", std::make_shared<disk>());
+  settle();
+  auto& original = *all.processes[all.below(3)];
+  auto copy = std::make_shared<disk>(*original.store);
+  original.is_paused = all.below(4) != 0;
+  pass(30);
+  const endpoint twin{"twin", 7000};
+  all.start(original.number, twin, "production", copy);
+  auto first = all.production().at(node_id{original.number.value() % 3 + 1});
+  auto second = all.production().at(node_id{(original.number.value() + 1) % 3 + 1});
+  for (int round = 0; round < 6; ++round) {
+    all.cuts.clear();
+    if (round == 0 || all.below(2) == 0) // each of the two processes has one member
+      all.cuts = {std::minmax(original.address, second), std::minmax(twin, first)};
+    if (all.below(2) == 0)
+      all.cuts.insert(std::minmax(first, second));
+    for (auto cuts = all.below(2); cuts > 0; --cuts)
+      all.cuts.insert(std::minmax(all.processes[all.below(4)]->address, all.processes[all.below(4)]->address));
+    if (auto which = all.below(3 * all.processes.size()); which < all.processes.size()) {
+      auto& other = *all.processes[which];
+      if (other.runs && other.number != original.number) {
+        all.crash(which);
+        all.start(other.number, other.address, "production", other.store);
+      }
+    }
+    pass(150);
+    original.is_paused = original.is_paused && all.below(2) == 0;
+  }
+  all.cuts.clear();
+  for (std::size_t i = 0; i < all.processes.size(); ++i)
+    if (all.processes[i]->number == original.number)
+      all.crash(i);
+  all.start(original.number, original.address, "production", std::make_shared<disk>());
+  settle();
+}
 
 std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
   const auto* text = std::getenv(variable);
@@ -224,6 +290,7 @@ std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
 CAF_TEST(disks and clusters are never confused) {
   auto first = number_from("KOMMANDER_SEED", 1);
   auto count = number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? 300 : 1);
+  kommander::set_log_level("error"); // each move has a warning
   dose counts;
   for (auto seed = first; seed < first + count; ++seed) {
     try {
@@ -239,4 +306,23 @@ CAF_TEST(disks and clusters are never confused) {
     CAF_CHECK(counts.crashes > 0 && counts.pauses > 0 && counts.moves > 0);
     CAF_CHECK(counts.copies > 0 && counts.exchanges > 0 && counts.losses > 0);
   }
+}
+
+CAF_TEST(a young copy beside its original loses nothing unless the operator trusts it) {
+  auto first = number_from("KOMMANDER_SEED", 1);
+  auto count = number_from("KOMMANDER_SEEDS", std::getenv("KOMMANDER_SEED") == nullptr ? 150 : 1);
+  kommander::set_log_level("error");
+  std::size_t losses = 0;
+  for (auto seed = first; seed < first + count; ++seed)
+    for (auto trusts_moves : {false, true}) {
+      try {
+        run_with_twin(seed, trusts_moves);
+      } catch (const violation& broken) {
+        ++losses;
+        if (!trusts_moves)
+          CAF_ERROR("seed " << seed << ": " << broken.what());
+      }
+    }
+  CAF_MESSAGE(losses << " of " << count << " runs break a rule");
+  CAF_CHECK(count < 100 || losses > 0);
 }

@@ -1,6 +1,7 @@
 #include "tests/node/identity/world.hpp"
 
 #include "actors/common/log_metadata.hpp"
+#include "actors/node/log_guard.hpp"
 #include "actors/node/node_log.hpp"
 
 namespace identity_test {
@@ -47,6 +48,10 @@ std::string world::start(node_id number, const endpoint& address, const std::str
   auto id = bind_node(*self.log, number, {});
   if (!id)
     return id.error().message;
+  self.id = *id;
+  std::map<partition_id, recovered_partition> recovered{{system_partition, *self.log->recover({})}};
+  require(guard_replicas(*self.log, {*id, to_string(address), trusts_moves}, {}, recovered).ok(),
+          "a process cannot read its own disk");
   auto cluster = read_cluster(*self.log);
   auto starts = count_start(*self.log);
   auto known = parse_known_starts(self.store->metadata[known_starts_key]);
@@ -173,7 +178,11 @@ bool world::are_linked(std::size_t from, std::size_t to) const {
     auto found = processes[one]->links.find(processes[other]->number);
     return found != processes[one]->links.end() && found->second == other;
   };
-  return is_link(from, to) && is_link(to, from) && can_talk(*processes[from], *processes[to]);
+  auto is_superseded = [this](std::size_t one, std::size_t other) {
+    return processes[one]->identity->is_superseded(processes[other]->id);
+  };
+  return is_link(from, to) && is_link(to, from) && can_talk(*processes[from], *processes[to])
+         && !is_superseded(from, to) && !is_superseded(to, from);
 }
 
 void world::later(std::function<void()> what) {
@@ -189,6 +198,10 @@ void world::connect(std::size_t from) {
             && can_talk(self, *processes[to]))
           greet(from, to);
   };
+  auto card = self.identity->card();
+  for (auto [number, peer] : self.links) // a link shows the card again, with the starts that it knows
+    if (are_linked(from, peer))
+      processes[peer]->identity->objection(card, self.address, nullptr);
   dial(*self.members);
   if (self.core)
     dial(moved);

@@ -45,6 +45,7 @@ struct cluster_facts {
 
 struct process {
   node_id number;
+  node_id id; ///< With the number of its disk.
   endpoint address;
   const member_list* members = nullptr;
   std::string environment; ///< "production" or "staging".
@@ -107,6 +108,7 @@ public:
   std::set<std::pair<endpoint, endpoint>> cuts;    ///< Addresses without a connection, in both directions.
   std::map<std::uint64_t, cluster_facts> clusters; ///< By id.
   member_list moved;                               ///< New addresses of production's members, as the roster tells them.
+  bool trusts_moves = false;                       ///< The setting `trust_moved_log`.
 
 private:
   [[nodiscard]] bool can_talk(const process& one, const process& other) const;

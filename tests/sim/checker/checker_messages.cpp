@@ -42,7 +42,7 @@ void checker::check_message(const raft_message& message, const vote_request& req
   if (request.pre_vote)
     return;
   auto durable = durable_state(message.from, message.partition);
-  if (durable != hard_state{message.term, message.from})
+  if (durable != hard_state{message.term, message.from, false, durable.unconfirmed})
     throw violation{"its vote for itself is not durable"};
   history_of(message.partition).votes(message.from, message.term, message.from);
 }
@@ -51,7 +51,7 @@ void checker::check_message(const raft_message& message, const vote_reply& reply
   if (reply.pre_vote || !reply.granted)
     return;
   auto durable = durable_state(message.from, message.partition);
-  if (durable != hard_state{message.term, message.to})
+  if (durable != hard_state{message.term, message.to, false, durable.unconfirmed})
     throw violation{"its vote is not durable"};
   history_of(message.partition).votes(message.from, message.term, message.to);
 }

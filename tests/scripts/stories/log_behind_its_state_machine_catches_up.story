@@ -1,6 +1,6 @@
 # A crash between an import and the write of the boundary leaves the state machine ahead of its log. The node has
-# acknowledged none of the imported entries, so it votes by its log. It catches up by entries or by a snapshot, and
-# applies no entry twice.
+# acknowledged none of the imported entries, but knows that they are committed: it refuses a log without them. It catches
+# up by entries or by a snapshot, and applies no entry twice.
 
 > silently nodes 1 2 3 snapshot_chunk=4
 > silently time_out 1
@@ -28,9 +28,9 @@
   3 is follower term=1 vote=1 last=1/1 durable=1 commit=0 applied=4
 > send 2->3 vote term=2 last=1/1
   2->3 vote
-    3 is follower term=2 vote=2
-    3 writes #1: term=2 vote=2
-    3->2 vote_reply term=2 granted
+    3 is follower term=2
+    3 writes #1: term=2 vote=0
+    3->2 vote_reply term=2 refused
 > silently crash 3
 > silently restart 3
 > silently run 300

@@ -1,0 +1,61 @@
+/// Findings about a replica that may lack acknowledged entries, with their texts for the operator. Pure.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "actors/raft/raft_core.hpp"
+
+namespace kommander {
+
+/// Returns the cause of the quarantine, and the condition for its end. Empty: the replica votes by its log.
+/// `damage`: the finding of this start; may be empty.
+inline std::string quarantine_reason(const raft_core& core, const std::string& damage,
+                                     const std::function<std::string(node_id)>& name_of) {
+  const auto& doubts = core.doubts();
+  if (!core.is_quarantined() && !core.is_unconfirmed() && doubts.machine_index() <= core.log().last())
+    return {};
+  std::string cause = !core.is_quarantined() ? "the log has moved, or is a copy"
+                      : !damage.empty()      ? damage
+                                             : "the log is damaged or older, or the replica was on other nodes";
+  if (doubts.asks_voters()) {
+    std::string names;
+    for (auto voter : doubts.unheard(core.configurations().current(), core.options().self))
+      names += (names.empty() ? "" : ", ") + name_of(voter);
+    return cause + ". The replica takes no part until more voters have answered: " + names + ". Start them. "
+           + (core.is_quarantined() ? "If they have left the cluster, start this node with empty directories"
+                                    : "If they are lost, and the old process has ended, and this is its newest disk, "
+                                      "start this node once with trust_moved_log");
+  }
+  if (core.is_quarantined())
+    return cause + ". The replica votes again when it has caught up with a leader, which the other voters must elect";
+  if (core.is_unconfirmed())
+    return cause + ". Until it has caught up, the replica votes only for a log with all entries of the other voters";
+  return "the state machine holds entries up to " + to_string(doubts.machine_index()) + ", but the log ends at "
+         + to_string(core.log().last())
+         + ". Until it has caught up, the replica votes only for a log with these entries";
+}
+
+/// Returns the error if the state machine holds entries up to `held` that no other replica can bring back to this log.
+/// The state machine would miss the new entries with these indexes. Empty: the replica may go on.
+inline std::string lost_for_good(const raft_core& core, log_index held) {
+  const auto* leads = std::get_if<leader>(&core.role());
+  auto last = leads != nullptr ? leads->first_of_term - 1 : core.log().last();
+  auto is_alone = core.configurations().current().is_only_voter(core.options().self) && !core.is_quarantined();
+  if (held <= last || (leads == nullptr && !is_alone))
+    return {};
+  return "the state machine of partition " + to_string(core.options().partition) + " holds entries up to "
+         + to_string(held) + ", but the log ends at " + to_string(last)
+         + ", and no other voter has brought the lost entries. Restore a backup. A node without peers can also go on "
+           "with the state machine's data: stop it, and use kommanderctl recover --force (recover_offline)";
+}
+
+/// True if this is the first start after `recover_offline`, and the state machine holds entries that the log had lost then.
+/// `configs`: those of the recovered log.
+inline bool follows_recovery(const raft_core& core, const std::vector<entry>& configs, log_index held) {
+  return !configs.empty() && configs.back().type.view() == recovery_entry_type && held >= configs.back().index
+         && configs.back().term == core.log().last_position().term && !core.is_leader() && !core.is_quarantined();
+}
+
+} // namespace kommander

@@ -1,0 +1,137 @@
+#include "wal/end_mark.hpp"
+
+#include <endian.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+
+#include "actors/common/log.hpp"
+#include "wal/directory.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Content of the file. It lies in one sector, so a crash leaves the old or the new one.
+struct stored_mark {
+  std::uint64_t checksum = 0;
+  std::uint64_t written = 0;
+  std::uint64_t values = 0;
+  std::uint64_t has_values = 0;
+  std::array<char, 224> evidence{};
+
+  [[nodiscard]] std::uint64_t digest() const noexcept {
+    return htole64(XXH3_64bits(reinterpret_cast<const char*>(this) + sizeof checksum, sizeof *this - sizeof checksum));
+  }
+};
+
+static_assert(sizeof(stored_mark) == 256);
+
+failure mark_failure(const std::string& directory, const char* action) {
+  return {status::storage_failed,
+          "the file '" + directory + "/" + end_mark_file + "' could not be " + action + ": " + std::strerror(errno)};
+}
+
+} // namespace
+
+end_mark::~end_mark() {
+  if (file_ < 0)
+    return;
+  ::fdatasync(file_); // after a failure, the mark only lags
+  ::close(file_);
+}
+
+result<done> end_mark::open(const std::string& directory, const found_log& log) {
+  std::lock_guard guard{mutex_};
+  directory_ = directory;
+  if (file_ < 0)
+    file_ = ::open((directory + "/" + end_mark_file).c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  if (file_ < 0)
+    return mark_failure(directory_, "opened");
+  auto is_valid = !log.is_new && load();
+  auto evidence = log.evidence;
+  if (log.written < written_)
+    evidence =
+      "it ends with write " + std::to_string(log.written) + ", but write " + std::to_string(written_) + " was durable";
+  if (!evidence.empty())
+    loss_ = {evidence, loss_.has_values || !is_valid || !log.is_ordered || log.written < values_};
+  written_ = log.written;
+  values_ = is_valid ? std::min(values_, written_) : written_;
+  if (is_valid)
+    return evidence.empty() ? done{} : store(true);
+  if (!log.is_new)
+    storage_logger()->warn("the log in '{}' has no valid file '{}', so a missing end of it cannot be noticed this time",
+                           directory_, end_mark_file);
+  auto stored = store(true);
+  return stored ? sync_directory(directory_) : stored;
+}
+
+result<done> end_mark::advance(std::uint64_t written, bool is_value) {
+  std::lock_guard guard{mutex_};
+  written_ = std::max(written_, written);
+  if (is_value)
+    values_ = written_;
+  auto stored = store(is_value);
+  return is_value ? stored : done{};
+}
+
+lost_end end_mark::loss() const {
+  std::lock_guard guard{mutex_};
+  if (loss_.evidence.empty())
+    return {};
+  return {"the log in '" + directory_ + "' has lost its end: " + loss_.evidence, loss_.has_values};
+}
+
+result<done> end_mark::forget_loss() {
+  std::lock_guard guard{mutex_};
+  loss_ = {};
+  return store(true);
+}
+
+log_place end_mark::place() const {
+  std::lock_guard guard{mutex_};
+  struct statx about {};
+  if (::statx(file_, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &about) != 0)
+    return {};
+  log_place found;
+  if ((about.stx_mask & STATX_BTIME) != 0)
+    found.birth = static_cast<std::uint64_t>(about.stx_btime.tv_sec) * 1'000'000'000 + about.stx_btime.tv_nsec;
+  std::ifstream boot{"/proc/sys/kernel/random/boot_id"};
+  if (std::string text; std::getline(boot, text)) {
+    text += " " + std::to_string(about.stx_dev_major) + ":" + std::to_string(about.stx_dev_minor) + " "
+            + std::to_string(about.stx_ino);
+    found.mount = XXH3_64bits(text.data(), text.size());
+  }
+  return found;
+}
+
+bool end_mark::load() {
+  stored_mark mark;
+  if (::pread(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark) || mark.checksum != mark.digest())
+    return false;
+  written_ = le64toh(mark.written);
+  values_ = le64toh(mark.values);
+  loss_ = {std::string(mark.evidence.begin(), std::ranges::find(mark.evidence, '\0')), mark.has_values != 0};
+  return true;
+}
+
+result<done> end_mark::store(bool syncs) {
+  stored_mark mark{0, htole64(written_), htole64(values_), htole64(loss_.has_values ? 1 : 0)};
+  loss_.evidence.copy(mark.evidence.data(), mark.evidence.size());
+  mark.checksum = mark.digest();
+  errno = ENOSPC; // a short write sets none
+  if (::pwrite(file_, &mark, sizeof mark, 0) != static_cast<ssize_t>(sizeof mark))
+    return mark_failure(directory_, "written");
+  if (syncs && ::fdatasync(file_) != 0)
+    return mark_failure(directory_, "synced");
+  return done{};
+}
+
+} // namespace kommander
