@@ -120,6 +120,7 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
                   {{node_id{3}, {"10.0.0.3", 7003}, {}, member_role::voter, roster_version{1}, false}}};
       return x;
     },
+    [](const get_diagnosis&) { return diagnosis{}; },
     [](const change_membership& x) {
       auto text = "node " + to_string(x.node) + (x.what == membership_change::remove ? " goes" : " stays");
       return membership_result{status::success, roster_version{9}, text};

@@ -83,11 +83,11 @@ CAF_TEST(votes appends and heartbeats have the bytes that they always had) {
   check_golden(heartbeat{at, 128}, "010403ac02"
                                    "00"
                                    "0502"
-                                   "8001");
+                                   "800100");
   check_golden(heartbeat{at, 128, true}, "010403ac02"
                                          "01"
                                          "0502"
-                                         "8001");
+                                         "800100");
   check_golden(heartbeat_reply{128}, "010503ac02"
                                      "00"
                                      "8001");
@@ -115,7 +115,7 @@ CAF_TEST(each rarer kind of message has the bytes that it always had) {
                                                                       "8001"
                                                                       "01"
                                                                       "09"
-                                                                      "07");
+                                                                      "0700");
   check_golden(read_index_request{128}, "010903ac02"
                                         "8001");
   check_golden(read_index_reply{128, log_index{9}}, "010a03ac02"

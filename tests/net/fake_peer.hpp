@@ -1,6 +1,8 @@
 /// Peer with a correct handshake. Its further behaviour is up to the test.
 #pragma once
 
+#include <thread>
+
 #include <caf/io/basp/version.hpp>
 
 #include "net/codec/frame.hpp"
@@ -67,6 +69,23 @@ public:
     x.kind = net::frame_kind::welcome;
     x.body = bytes{net::encode_introduction(listener_.where())};
     socket_->send(writer_.message(gateway_, writer_.content(caf::make_message(x))));
+  }
+
+  /// Sends `message` in the frame after the welcome, in twelve parts with a pause after each.
+  void trickle(const frame& hello, const raft_message& message, std::chrono::milliseconds pause) {
+    frame x{.cluster = hello.cluster,
+            .sender = self_,
+            .receiver = hello.sender,
+            .epoch = hello.epoch,
+            .sequence = 2,
+            .kind = net::frame_kind::data,
+            .body = pack_messages({message}),
+            .tag = {}};
+    auto packet = writer_.message(gateway_, writer_.content(caf::make_message(x)));
+    for (std::size_t at = 0, step = packet.size() / 12 + 1; at < packet.size(); at += step) {
+      socket_->send(packet.substr(at, step));
+      std::this_thread::sleep_for(pause); // the speed of the wire
+    }
   }
 
 private:

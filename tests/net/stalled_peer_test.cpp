@@ -127,6 +127,16 @@ CAF_TEST(a lost hello is repeated on its connection) {
   CAF_CHECK(patient.await_connected(node_3));
 }
 
+CAF_TEST(a frame that takes longer than the timeout of the link arrives) {
+  one.open_link(peer.info());
+  peer.accept();
+  auto hello = peer.read_frame();
+  peer.welcome(hello);
+  CAF_REQUIRE(one.await_connected(node_3));
+  peer.trickle(hello, make_append(1, std::string(20'000, 'x'), node_3, node_1), std::chrono::milliseconds{550});
+  CAF_CHECK_EQUAL(one.in().await(node_3, 1).size(), 1u);
+}
+
 CAF_TEST(shutdown does not wait for a peer that does not read) {
   one.open_link(peer.info());
   peer.accept();
