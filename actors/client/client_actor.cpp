@@ -331,8 +331,7 @@ private:
     auto number =
       add({.key_hash = key_hash, .bytes = request_bytes, .is_write = false, .policy = read.policy}, read.timeout);
     if (!number)
-      return client_read_result{
-        {}, {}, {status::proposal_queue_full, {}, {}, crowd_problem()}};
+      return client_read_result{{}, {}, {status::proposal_queue_full, {}, {}, crowd_problem()}};
     auto promise = make_response_promise<read_promise>();
     reads_.emplace(number, open_read{read.policy, key_hash, promise, {}});
     go_on();
@@ -346,8 +345,7 @@ private:
       return client_query_result{{}, refused_query(status::payload_too_large, std::move(problem))};
     auto number = add(wanted, question.timeout);
     if (!number)
-      return client_query_result{
-        {}, refused_query(status::proposal_queue_full, crowd_problem())};
+      return client_query_result{{}, refused_query(status::proposal_queue_full, crowd_problem())};
     auto promise = make_response_promise<query_promise>();
     queries_.emplace(number, asked_query{std::move(question), key_hash, promise, {}});
     go_on();
@@ -534,9 +532,9 @@ private:
   std::map<request_number, open_write> writes_;
   std::map<request_number, open_read> reads_;
   std::map<request_number, asked_query> queries_;
-  roster_timer timer_;                    ///< Null while no node is connected.
-  roster_version roster_version_;         ///< Newest known one.
-  node_id roster_node_;                   ///< Node that was last asked for the roster.
+  roster_timer timer_;            ///< Null while no node is connected.
+  roster_version roster_version_; ///< Newest known one.
+  node_id roster_node_;           ///< Node that was last asked for the roster.
   bool ticks_ = false;
 };
 

@@ -77,8 +77,8 @@ struct client_send {
 /// Answer of a node.
 struct node_verdict {
   status code = status::errored;
-  node_id leader;     ///< Leader that the node knows. 0: unknown.
-  std::string reason; ///< Explanation for the user.
+  node_id leader;                   ///< Leader that the node knows. 0: unknown.
+  std::string reason;               ///< Explanation for the user.
   std::uint64_t first_sequence = 0; ///< As in `propose_result`.
 };
 
@@ -202,10 +202,10 @@ private:
   client_core_options options_;
   client_sessions sessions_;
   time_point now_{};
-  std::map<node_id, bool> nodes_; ///< Reachable nodes. True: runs in this process.
+  std::map<node_id, bool> nodes_;         ///< Reachable nodes. True: runs in this process.
   std::map<node_id, time_point> avoided_; ///< Nodes that were silent, with the end of their `avoid_time`.
-  node_id last_node_;             ///< Last node in the rotation.
-  node_id map_node_;              ///< Node that was last asked for the map.
+  node_id last_node_;                     ///< Last node in the rotation.
+  node_id map_node_;                      ///< Node that was last asked for the map.
   std::shared_ptr<const partition_map> map_;
   routing_table routes_;
   bool wants_map_ = true;

@@ -29,7 +29,7 @@ constexpr setting_limits any{};
 constexpr setting_limits positive{1};
 constexpr setting_limits counted{1, UINT32_MAX};
 constexpr setting_limits partition_count{1, 65'536}; ///< The limit of the partition map.
-constexpr setting_limits timespan{1, 86'400'000}; ///< 1 ms to 24 h.
+constexpr setting_limits timespan{1, 86'400'000};    ///< 1 ms to 24 h.
 
 // clang-format off
 #define MEMBER(path) #path, [](raft_config& config) -> setting_pointer { return &config.path; }
@@ -116,7 +116,9 @@ constexpr setting_info table[] = {
   {MEMBER(proposal_queue_bytes_max), positive, "The same limit in bytes. At least `payload_bytes_max`."},
   {MEMBER(undecided_proposals_max), counted,
    "Maximum manual proposals without a decision, per partition. Further ones get `proposal_queue_full`."},
-  {MEMBER(undecided_bytes_max), {1, std::uint64_t{256} << 20}, "The same limit in bytes. They are part of each snapshot."},
+  {MEMBER(undecided_bytes_max),
+   {1, std::uint64_t{256} << 20},
+   "The same limit in bytes. They are part of each snapshot."},
   {MEMBER(node_queue_entries_max), positive,
    "Maximum unanswered entries proposed on this node. At least `proposal_queue_entries_max`."},
   {MEMBER(node_queue_bytes_max), positive, "The same limit in bytes. At least `proposal_queue_bytes_max`."},
@@ -150,7 +152,8 @@ constexpr setting_info table[] = {
    "writes by itself."},
   {MEMBER(disk_reserve_bytes),
    {},
-   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less room, "
+   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less "
+   "room, "
    "proposals get `disk_full`, while reads, compaction and administration continue. 0: no reserve."},
   {MEMBER(machine_stall_timeout), timespan,
    "Time without an answer for entries after which a state machine counts as hanging. A leader then hands over to a "
@@ -161,10 +164,12 @@ constexpr setting_info table[] = {
   {MEMBER(compact_every_bytes), positive, "Committed bytes between two compactions. The first limit reached applies."},
   {MEMBER(max_entries_per_compaction), counted, "Maximum entries that one step of a compaction removes."},
   {MEMBER(log_tail_bytes_max), any,
-   "Maximum bytes of entries that a partition keeps only because a follower lacks them. A follower that lacks more gets "
+   "Maximum bytes of entries that a partition keeps only because a follower lacks them. A follower that lacks more "
+   "gets "
    "a snapshot. 0: none."},
   {MEMBER(node_tail_bytes_max), any, "The same limit for all partitions of the node together."},
-  {MEMBER(log_tail_grace), timespan, "Time for which a leader keeps these entries for a follower that does not answer."},
+  {MEMBER(log_tail_grace), timespan,
+   "Time for which a leader keeps these entries for a follower that does not answer."},
   {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a node sends at a time. Further ones wait."},
   {MEMBER(snapshot_chunk_bytes),
    {1, message_bytes_max},

@@ -48,6 +48,8 @@ bool is_among_last_descriptors(int descriptor, std::size_t spared) {
 std::size_t count_open_descriptors() {
   std::error_code unknown;
   std::filesystem::directory_iterator all{"/proc/self/fd", unknown};
+  if (unknown == std::errc::too_many_files_open)
+    return raise_descriptor_limit(0).now;
   return unknown ? 0 : static_cast<std::size_t>(std::distance(begin(all), end(all)));
 }
 

@@ -11,7 +11,6 @@
 #include <chrono>
 #include <cstdint>
 
-#include "kommander/hlc.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {

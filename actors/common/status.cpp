@@ -36,6 +36,7 @@ std::string_view to_string(status code) noexcept {
     case status::unauthorized: return "unauthorized";
     case status::session_expired: return "session_expired";
     case status::transfer_in_progress: return "transfer_in_progress";
+    case status::disk_full: return "disk_full";
   }
   return "invalid";
 }

@@ -3,8 +3,6 @@
 #include <array>
 #include <charconv>
 
-#include "kommander/hlc.hpp"
-
 namespace kommander {
 
 std::string to_string(const endpoint& address) {

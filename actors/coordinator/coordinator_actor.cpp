@@ -223,10 +223,9 @@ private:
     request_sender from{current_sender()};
     auto promise = make_response_promise<change_promise>();
     auto number = ++last_change_;
-    proposed_.emplace(number,
-                      proposed{promise, control_proposal{system_partition, encode(*command)}, change.partition,
-                               change.what != map_change::replicate && change.what != map_change::prefer, change.wait,
-                               now() + bounded(change.timeout), std::nullopt, from});
+    proposed_.emplace(number, proposed{promise, control_proposal{system_partition, encode(*command)}, change.partition,
+                                       change.what != map_change::replicate && change.what != map_change::prefer,
+                                       change.wait, now() + bounded(change.timeout), std::nullopt, from});
     propose(number);
     return promise;
   }

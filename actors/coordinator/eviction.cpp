@@ -7,18 +7,19 @@ namespace kommander {
 
 namespace {
 
-bool has_live_majority_without(node_id id, const cluster_roster& roster, const liveness_view& view, node_id self) {
+bool can_spare(const member_info& dead, const cluster_roster& roster, const liveness_view& view,
+               const eviction_rule& rule) {
   std::size_t voters = 0, alive = 0;
   auto may_lead = false;
   for (const auto& member : roster.members) {
-    if (member.id == id || member.role != member_role::voter)
+    if (member.id == dead.id || member.role != member_role::voter)
       continue;
     const auto* known = view.find(member.id);
     ++voters;
     may_lead = may_lead || !member.maintenance;
-    alive += member.id == self || (known != nullptr && known->state == liveness::alive) ? 1 : 0;
+    alive += member.id == rule.self || (known != nullptr && known->state == liveness::alive) ? 1 : 0;
   }
-  return may_lead && alive > voters / 2;
+  return may_lead && alive > voters / 2 && (dead.role != member_role::voter || alive >= rule.voters_min);
 }
 
 } // namespace
@@ -29,16 +30,15 @@ std::optional<node_id> whom_to_evict(const cluster_roster& roster, const livenes
     return std::nullopt;
   std::optional<node_id> result;
   time_point longest{};
-  auto has_spare_voter = roster.in_role(member_role::voter).size() > rule.voters_min;
   for (const auto& member : roster.members) {
     const auto* known = view.find(member.id);
     if (member.id == rule.self || member.role == member_role::leaving || member.maintenance || known == nullptr
-        || known->state != liveness::dead || (member.role == member_role::voter && !has_spare_voter))
+        || known->state != liveness::dead)
       continue;
     auto answer = rule.answered.find(member.id);
     auto since = answer != rule.answered.end() ? std::max(known->since, answer->second) : known->since;
     if (now - std::max(since, rule.leads_since) < rule.grace || (result && since >= longest)
-        || !has_live_majority_without(member.id, roster, view, rule.self))
+        || !can_spare(member, roster, view, rule))
       continue;
     result = member.id;
     longest = since;

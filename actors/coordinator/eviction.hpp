@@ -14,7 +14,7 @@ struct eviction_rule {
   duration grace{0};        ///< Time after which a dead member is evicted. 0: never.
   time_point leads_since{}; ///< Start of this node's leadership, and of the grace: earlier beliefs may be old.
   std::map<node_id, time_point> answered = {}; ///< Time of each node's last direct answer, which restarts its grace.
-  std::size_t voters_min = 1;                  ///< Minimum number of voters after the eviction of a voter.
+  std::size_t voters_min = 1;                  ///< Minimum number of live voters after the eviction of a voter.
 };
 
 /// Returns the member that has been dead longest, and at least for the grace. Members in maintenance may be down. Unset

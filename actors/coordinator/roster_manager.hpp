@@ -28,7 +28,7 @@ struct membership_options {
   /// `requests_max` questions begin in each `backoff_min`.
   duration poll_interval = std::chrono::milliseconds{250};
   duration eviction_grace = std::chrono::minutes{2}; ///< Time after which a dead node is evicted. 0: never.
-  std::size_t voters_min = 3;                        ///< Minimum number of voters after an eviction.
+  std::size_t voters_min = 3;                        ///< Minimum number of live voters after an eviction.
   duration probe_timeout = std::chrono::seconds{2};  ///< Maximum wait for the answer of a node before its eviction.
   std::size_t requests_max = 64;                     ///< Maximum number of open requests. A group has at most one.
   duration backoff_min = std::chrono::milliseconds{50};

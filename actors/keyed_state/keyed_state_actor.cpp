@@ -52,9 +52,9 @@ struct partition_data {
   log_index index;  ///< Last applied entry.
   log_index stored; ///< Last entry in the file.
   std::uint64_t cluster = 0;
-  std::uint64_t fresh = 0; ///< Number of entries since the last attempt to write the file.
+  std::uint64_t fresh = 0;      ///< Number of entries since the last attempt to write the file.
   std::uint64_t file_bytes = 0; ///< Size of the data in the file.
-  std::string arriving;    ///< Data of an unfinished import.
+  std::string arriving;         ///< Data of an unfinished import.
 };
 
 class keyed_store {

@@ -75,16 +75,17 @@ KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.
                   x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99, x.disk_stalled,
                   x.machine_stalled)
 KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds,
-                       x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions, x.counted_sessions, x.checkpoint,
-                       x.ready, x.votes, x.restored, x.quiesced, x.load, x.snapshot_required, x.quarantined, x.peers, x.failure,
-                       x.quarantine_reason, x.compaction, x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters,
-                       x.log_bytes, x.state_bytes)
+                       x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions,
+                       x.counted_sessions, x.checkpoint, x.ready, x.votes, x.restored, x.quiesced, x.load,
+                       x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason, x.compaction,
+                       x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes)
 KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
 KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
                        x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
-                       x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors, x.descriptors_max,
-                       x.certificate_seconds, x.certificate_seconds_left, x.disconnected, x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes,
-                       x.disk_full, x.disk_shortage, x.log_failure)
+                       x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors,
+                       x.descriptors_max, x.certificate_seconds, x.certificate_seconds_left, x.disconnected,
+                       x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage,
+                       x.log_failure)
 KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
 KOMMANDER_INSPECT(member_diagnosis, x.node, x.health)

@@ -24,6 +24,19 @@ std::string_view to_string(catch_up_state state) noexcept {
   return "invalid";
 }
 
+std::string_view to_string(compaction_obstacle obstacle) noexcept {
+  switch (obstacle) {
+    case compaction_obstacle::none: return "none";
+    case compaction_obstacle::no_durable_index: return "no_durable_index";
+    case compaction_obstacle::machine_lags: return "machine_lags";
+    case compaction_obstacle::hold: return "hold";
+    case compaction_obstacle::follower: return "follower";
+    case compaction_obstacle::snapshot: return "snapshot";
+    case compaction_obstacle::write_failed: return "write_failed";
+  }
+  return "invalid";
+}
+
 std::string_view to_string(snapshot_progress progress) noexcept {
   switch (progress) {
     case snapshot_progress::none: return "none";

@@ -8,8 +8,8 @@
 
 #include "actors/common/log_metadata.hpp"
 #include "actors/coordinator/member_actor.hpp"
-#include "actors/node/node_identity.hpp"
 #include "actors/node/log_guard.hpp"
+#include "actors/node/node_identity.hpp"
 #include "actors/node/node_log.hpp"
 #include "kommander/raft.hpp"
 

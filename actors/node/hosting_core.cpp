@@ -23,6 +23,7 @@ bool hosting_core::follow(std::shared_ptr<const partition_map> map) {
   map_ = std::move(map);
   for (const auto& partition : map_->partitions)
     follow(partition);
+  remove_forgotten();
   for (auto& [id, own] : slots_)
     if (own.joined)
       drop_if_due(id, own);
@@ -39,6 +40,18 @@ void hosting_core::follow(const partition_info& partition) {
     remove(partition);
   else if (!slots_.contains(partition.id))
     add(partition);
+}
+
+/// A node that was away may never see the version of the map with a removed partition.
+void hosting_core::remove_forgotten() {
+  std::vector<partition_info> forgotten;
+  for (const auto& [id, hosted] : record_.partitions)
+    if (map_->find(id) == nullptr && map_->was_removed(id)) {
+      forgotten.emplace_back().id = id;
+      forgotten.back().state = partition_state::removed;
+    }
+  for (const auto& partition : forgotten)
+    remove(partition);
 }
 
 void hosting_core::add(const partition_info& partition) {
@@ -119,7 +132,7 @@ void hosting_core::dropped(partition_id id) {
   auto& hosted = record_.partitions[id];
   slots_.erase(id);
   ++changes_;
-  if (!hosted.kept || (now != nullptr && now->state == partition_state::removed)) {
+  if (!hosted.kept || (map_ && map_->was_removed(id))) {
     record_.partitions.erase(id);
     return;
   }
@@ -133,8 +146,7 @@ void hosting_core::dropped(partition_id id) {
 void hosting_core::drop_if_due(partition_id id, slot& own) {
   if (own.at != stage::ended || own.change > durable_ || !record_.partitions[id].ending)
     return;
-  const auto* now = map_ ? map_->find(id) : nullptr;
-  auto is_removed = now != nullptr && now->state == partition_state::removed;
+  auto is_removed = map_ && map_->was_removed(id);
   if (!is_removed && own.joined && keeps_log(id, own))
     return;
   own.at = own.has_votes || is_removed ? stage::dropping : stage::loading_votes;

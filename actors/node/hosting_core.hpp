@@ -81,6 +81,7 @@ private:
 
   [[nodiscard]] bool is_wanted(const partition_info& partition) const noexcept;
   void follow(const partition_info& partition);
+  void remove_forgotten();
   void add(const partition_info& partition);
   void remove(const partition_info& partition);
   void drop_if_due(partition_id id, slot& own);

@@ -164,8 +164,8 @@ std::set<waiter_id> leadership_core::take_concerned(time_point now) {
   for (auto next = by_time_.begin(); next != by_time_.end() && next->first <= now; ++next)
     result.insert(next->second);
   for (auto partition : std::exchange(changed_, {}))
-    for (auto next = by_partition_.lower_bound({partition, {}}); next != by_partition_.end() && next->first == partition;
-         ++next)
+    for (auto next = by_partition_.lower_bound({partition, {}});
+         next != by_partition_.end() && next->first == partition; ++next)
       result.insert(next->second);
   if (!for_all_.empty() && judge_all(waiters_.at(*for_all_.begin())))
     result.insert(for_all_.begin(), for_all_.end());

@@ -157,10 +157,10 @@ private:
   std::set<std::pair<partition_id, waiter_id>> by_partition_; ///< Waiters for one partition.
   std::set<waiter_id> for_all_;                               ///< The other waiters.
   std::set<partition_id> changed_;                            ///< Partitions with news since the last answers.
-  std::size_t ready_ = 0;           ///< Number of slots for which `is_ready` holds.
-  std::size_t lacking_votes_ = 0;   ///< Number of slots for which `lacks_vote` holds.
-  std::size_t ready_most_ = 0;      ///< Highest `ready_` during the present waits for all.
-  time_point advanced_at_{};        ///< Last time at which it has risen, or a restore has advanced.
+  std::size_t ready_ = 0;                                     ///< Number of slots for which `is_ready` holds.
+  std::size_t lacking_votes_ = 0;                             ///< Number of slots for which `lacks_vote` holds.
+  std::size_t ready_most_ = 0;                                ///< Highest `ready_` during the present waits for all.
+  time_point advanced_at_{}; ///< Last time at which it has risen, or a restore has advanced.
   own_votes told_votes_;
   bool knows_all_ = false;
 };

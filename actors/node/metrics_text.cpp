@@ -10,6 +10,15 @@ namespace kommander {
 namespace {
 
 constexpr metric_info metrics[] = {
+  {"kommander_findings", "gauge",
+   "Findings of this node's diagnosis, by `code` and `severity`. More than 0: kommanderctl health shows the cause and "
+   "the remedy."},
+  {"kommander_build_info", "gauge", "Always 1. `version` is the release of the library."},
+  {"kommander_disk_bytes", "gauge", "Size of the file system of the log. 0: unknown."},
+  {"kommander_disk_free_bytes", "gauge", "Its free space. Falling: look at the next two, and at other files there."},
+  {"kommander_log_bytes", "gauge",
+   "Estimated size of the log, by `partition`. Always rising: the partition is not compacted."},
+  {"kommander_state_bytes", "gauge", "Size of the state by `partition`, if the state machine reports it."},
   {"kommander_proposals_total", "counter",
    "Entries proposed to the partitions that this node leads, by `outcome`: applied, not_applied or unknown. Many "
    "not_applied: the limits of the queues are reached, or callers use wrong arguments."},
@@ -144,14 +153,14 @@ void write_partitions(sample_writer& out, const metric_sources& from) {
   for (const auto& peer : from.peers)
     lags[peer] = 0; // the followers of sleeping partitions lack nothing
   for (const auto& partition : from.status.partitions) {
-    ++states[state_of(partition)];
+    ++states[partition.quiesced && partition.failure.empty() ? "sleeping" : state_of(partition)];
     for (const auto& peer : partition.peers) {
       auto name = std::ranges::find(from.status.members, peer.peer, &node_info::id);
       auto& lag = lags[name != from.status.members.end() && !name->name.empty() ? name->name : to_string(peer.peer)];
       lag = std::max(lag, peer.lag);
     }
   }
-  states["sleeping"] = from.partitions - std::min<std::uint64_t>(from.partitions, from.status.partitions.size());
+  states["sleeping"] += from.status.resting.size();
   out.begin("kommander_partitions");
   for (const auto& [state, number] : states)
     out.add(number, label("state", state));
@@ -164,6 +173,28 @@ void write_partitions(sample_writer& out, const metric_sources& from) {
   out.begin("kommander_follower_lag_entries");
   for (const auto& [peer, lag] : lags)
     out.add(lag, label("peer", peer));
+}
+
+void write_health(sample_writer& out, const metric_sources& from) {
+  out.begin("kommander_findings");
+  for (std::size_t i = 0; i < finding_codes; ++i) {
+    auto code = static_cast<finding_code>(i);
+    out.add(from.findings[i], label("code", to_string(code)) + "," + label("severity", to_string(severity_of(code))));
+  }
+  out.begin("kommander_build_info");
+  out.add(1, label("version", from.status.version));
+  out.one("kommander_disk_bytes", from.status.disk_bytes);
+  out.one("kommander_disk_free_bytes", from.status.disk_free_bytes);
+  auto sizes = from.status.resting;
+  for (const auto& partition : from.status.partitions)
+    sizes.push_back({partition.partition, {}, partition.log_bytes, partition.state_bytes});
+  out.begin("kommander_log_bytes");
+  for (const auto& each : sizes)
+    out.add(each.log_bytes, label("partition", to_string(each.partition)));
+  out.begin("kommander_state_bytes");
+  for (const auto& each : sizes)
+    if (each.state_bytes != 0)
+      out.add(each.state_bytes, label("partition", to_string(each.partition)));
 }
 
 void write_links(sample_writer& out, const metric_sources& from) {
@@ -190,6 +221,7 @@ std::string metrics_text(const metric_sources& from) {
   std::string result;
   sample_writer out{result};
   const auto& counters = from.counters;
+  write_health(out, from);
   out.begin("kommander_proposals_total");
   out.add(counters.proposals[0].value(), label("outcome", "applied"));
   out.add(counters.proposals[1].value(), label("outcome", "not_applied"));

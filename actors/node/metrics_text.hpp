@@ -1,6 +1,7 @@
 /// Metrics of a node as text for Prometheus.
 #pragma once
 
+#include <array>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,14 +28,14 @@ std::span<const metric_info> all_metrics();
 struct metric_sources {
   const node_counters& counters;
   const wal_writer_counters& writers;
-  node_status status;           ///< With the partitions that are awake.
-  std::uint64_t partitions = 0; ///< Number of partitions on this node.
-  std::uint64_t members = 0;    ///< Number of members of the cluster.
-  std::uint64_t dead = 0;       ///< Number of members that count as dead.
+  node_status status;        ///< A brief one.
+  std::uint64_t members = 0; ///< Number of members of the cluster.
+  std::uint64_t dead = 0;    ///< Number of members that count as dead.
   std::vector<link_status> links;
   std::vector<std::string> peers{}; ///< Names of the peers of `links`.
   refusal_counts refusals{};
-  duration sync_time{}; ///< See `wal::sync_time`.
+  duration sync_time{};                                ///< See `wal::sync_time`.
+  std::array<std::uint32_t, finding_codes> findings{}; ///< Number of findings by code.
 };
 
 std::string metrics_text(const metric_sources& from);

@@ -127,11 +127,11 @@ private:
   known_starts starts_;
   std::map<node_id, node_card> cards_; ///< Last accepted card of each peer in `starts_`, since this start.
   std::set<node_id> superseded_;       ///< Peers with a card that another card contradicts.
-  known_starts recorded_;    ///< Content of the disk.
-  bool is_recorded_ = false; ///< True if both are equal. A frame then needs no look-up.
-  known_starts writing_;     ///< Content of the open write.
-  bool is_writing_ = false;  ///< True while a write is open.
-  bool is_replaced_ = false; ///< True if a later start or the original of this disk is known.
+  known_starts recorded_;              ///< Content of the disk.
+  bool is_recorded_ = false;           ///< True if both are equal. A frame then needs no look-up.
+  known_starts writing_;               ///< Content of the open write.
+  bool is_writing_ = false;            ///< True while a write is open.
+  bool is_replaced_ = false;           ///< True if a later start or the original of this disk is known.
   std::function<void(std::string value)> store_;
 };
 

@@ -130,6 +130,9 @@ result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t>
       return written.error();
     return id;
   }
+  if (*stored == incomplete_log)
+    return failure{status::storage_failed,
+                   "the log is an incomplete copy or restore: delete it, and repeat that command"};
   auto ids = parse_node_list(*stored);
   if (!ids || ids->size() != 1)
     return unreadable_value("the log's node id '" + *stored + "'");

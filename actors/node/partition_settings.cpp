@@ -48,7 +48,6 @@ raft_core_options core_options(const raft_config& config, partition_id partition
   options.wal_queue_bytes_max = config.wal_queue_bytes_max;
   options.snapshots.sessions_max = config.snapshot_sessions_max;
   options.snapshots.chunk_bytes = config.snapshot_chunk_bytes;
-  options.snapshots.bytes_max = config.snapshot_bytes_max;
   options.snapshots.step_timeout = config.snapshot_step_timeout;
   return options;
 }

@@ -57,6 +57,8 @@ struct node_parts {
   discovery_ptr finder;   ///< Sends `contacts_found`; stopped by the node. May be null.
   std::uint64_t seed = 1; ///< Seed of the election timeouts.
   std::shared_ptr<wal> log;
+  std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();
+  std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
   transport_ptr net;                                     ///< Running transport.
   std::shared_ptr<partition_routes> routes;              ///< Routes for the transport, empty at first.
   std::shared_ptr<node_directory> links;                 ///< Empty at first.

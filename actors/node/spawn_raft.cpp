@@ -248,10 +248,11 @@ result<done> start_network(caf::actor_system& system, node_parts& node) {
                      links = node.links](node_id from, std::vector<raft_message>&& messages) {
     if (!identity->may_take_from(from)) {
       // Raft repeats its messages, but not the requests of nodes and their answers.
-      std::erase_if(messages, [is_replaced = identity->is_replaced() || identity->is_superseded(from)](const raft_message& x) {
-        return is_replaced
-               || !(std::holds_alternative<node_call>(x.body) || std::holds_alternative<node_answer>(x.body));
-      });
+      std::erase_if(
+        messages, [is_replaced = identity->is_replaced() || identity->is_superseded(from)](const raft_message& x) {
+          return is_replaced
+                 || !(std::holds_alternative<node_call>(x.body) || std::holds_alternative<node_answer>(x.body));
+        });
       if (messages.empty())
         return;
     }

@@ -318,8 +318,8 @@ void partition_impl::on_read(wal_read_done& found) {
     log_->error("partition {}: entries from {} could not be read: {}", partition_.value(), found.first.value(),
                 found.failure);
   if (found.peer && !found.failure.empty())
-    watch_.note_problem(found.peer, "the leader cannot read the entries from " + to_string(found.first)
-                                      + " on: " + found.failure);
+    watch_.note_problem(found.peer,
+                        "the leader cannot read the entries from " + to_string(found.first) + " on: " + found.failure);
   on_input(entries_read_input{found.peer, std::move(found.entries)});
 }
 
@@ -388,10 +388,10 @@ read_result partition_impl::read_result_of(const core_reply& reply, const read_p
     return {status::partition_moved, {}, leader_info(), explain_moved(*moved, to.key_hash)};
   auto waits_for_machine = reply.code == status::proposal_timeout && core_.applied_index() < core_.commit_index();
   return {reply.code, reply.index, leader_info(),
-          waits_for_machine ? "the state machine of partition " + to_string(partition_)
-                                + " has not applied the entries before this read in time; repeat the read"
-                            : explain_read(reply.code, partition_, parts_.options.waiting_reads_max)
-                                + hint_for(reply.code)};
+          waits_for_machine
+            ? "the state machine of partition " + to_string(partition_)
+                + " has not applied the entries before this read in time; repeat the read"
+            : explain_read(reply.code, partition_, parts_.options.waiting_reads_max) + hint_for(reply.code)};
 }
 
 /// Returns the end of an error: the leader to ask, and the members that do not answer, if they may be the cause.
@@ -423,7 +423,7 @@ propose_result partition_impl::result_of(const core_reply& reply) {
               + ", but the state machine of this node has not applied it in time"};
   if (!outcome)
     return {reply.code, reply.ticket, reply.index, leader_info(), explain_now(reply.code)};
-  return {outcome->code, outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason),
+  return {outcome->code,          outcome->ticket, outcome->index, leader_info(), std::move(outcome->reason),
           outcome->first_sequence};
 }
 

@@ -15,8 +15,8 @@
 #include "actors/partition/compaction_core.hpp"
 #include "actors/partition/crowd_log.hpp"
 #include "actors/partition/leadership.hpp"
-#include "actors/partition/node_pace.hpp"
 #include "actors/partition/log_tail.hpp"
+#include "actors/partition/node_pace.hpp"
 #include "actors/partition/run_queue.hpp"
 #include "actors/partition/send_queue.hpp"
 #include "actors/partition/snapshot_gate.hpp"
@@ -102,9 +102,9 @@ using partition_actor =
               operation_result(retain), operation_result(release), control_result(control_proposal),
               range_part(range_export), group_report(group_request), control_result(handover_request),
               partition_status(get_partition_status), query_result(query), void(peer_messages), void(partition_tick),
-              void(peer_suspected), void(disk_worsened), void(maintenance_changed), void(ticket_alarm), void(partition_stop),
-              void(wal_written), void(wal_compacted), void(wal_read_done), void(batch_tick), state_part(copy_state),
-              void(end_copy), void(snapshot_turn), log_part(copy_log)>;
+              void(peer_suspected), void(disk_worsened), void(maintenance_changed), void(ticket_alarm),
+              void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done), void(batch_tick),
+              state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 

@@ -1,5 +1,7 @@
 #include "actors/peers/call_table.hpp"
 
+#include <algorithm>
+
 namespace kommander {
 
 call_id call_table::open(time_point now) {
@@ -39,7 +41,10 @@ std::vector<call_id> call_table::expired(time_point now) const {
 }
 
 call_table::admission call_table::admit(node_id peer, call_id id, time_point now) {
+  if (peers_.size() >= options_.peers_max && !peers_.contains(peer))
+    peers_.erase(std::ranges::min_element(peers_, {}, [](const auto& x) { return x.second.heard; }));
   auto& calls = peers_[peer];
+  calls.heard = now;
   if (calls.known.contains(id))
     return admission::repeated;
   if (calls.under_way.size() >= options_.served_max)
@@ -57,7 +62,8 @@ call_table::admission call_table::admit(node_id peer, call_id id, time_point now
 }
 
 void call_table::served(node_id peer, call_id id) {
-  peers_[peer].under_way.erase(id);
+  if (auto found = peers_.find(peer); found != peers_.end())
+    found->second.under_way.erase(id);
 }
 
 } // namespace kommander

@@ -18,6 +18,7 @@ struct call_table_options {
   std::size_t open_max = 256;   ///< Maximum open requests of this node.
   std::size_t served_max = 256; ///< Maximum concurrent calls of one peer.
   std::size_t remembered_max = 1024; ///< Number of remembered calls per peer, which are not carried out twice.
+  std::size_t peers_max = 256; ///< Number of remembered peers. Each new disk is a new peer, and replaces the oldest.
 };
 
 /// Id of a request of this node, and of the call that carries it.
@@ -74,6 +75,7 @@ private:
     std::map<call_id, time_point> under_way; ///< Concurrent calls with their deadlines.
     std::set<call_id> known;
     std::deque<call_id> order; ///< Elements of `known`, oldest first.
+    time_point heard{};        ///< Time of the last call.
   };
 
   call_table_options options_;

@@ -29,6 +29,8 @@ struct linked_node {
   endpoint address;    ///< Last known address.
   bool member = false; ///< True for members of the roster and for the first members.
   std::shared_ptr<heard_time> heard = std::make_shared<heard_time>(time_point::min());
+  /// Sender of the last message, with its disk.
+  std::shared_ptr<std::atomic<node_id>> heard_as = std::make_shared<std::atomic<node_id>>();
 };
 
 using introduction_receiver = cafx::typed<void(node_introduced)>;
@@ -78,9 +80,11 @@ public:
   [[nodiscard]] bool note_heard(node_id id, time_point now) const {
     auto table = get();
     auto found = table->find(without_disk(id));
-    if (found != table->end())
-      found->second.heard->store(now, std::memory_order_relaxed);
-    return found != table->end();
+    if (found == table->end())
+      return false;
+    found->second.heard->store(now, std::memory_order_relaxed);
+    found->second.heard_as->store(id, std::memory_order_relaxed);
+    return true;
   }
 
   /// True for members of the roster and, before there is one, for the first members. Other nodes may only ask to join.

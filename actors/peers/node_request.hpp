@@ -13,7 +13,6 @@
 
 #include "actors/peers/application_request.hpp"
 #include "kommander/bytes.hpp"
-#include "kommander/hlc.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -160,8 +159,8 @@ struct progress_report {
   status code = status::errored;
   node_id leader;
   std::string reason;
-  std::uint64_t caught_up = 0;  ///< As in `join_progress`.
-  std::uint64_t partitions = 0; ///< As in `join_progress`.
+  std::uint64_t caught_up = 0;       ///< As in `join_progress`.
+  std::uint64_t partitions = 0;      ///< As in `join_progress`.
   std::chrono::milliseconds idle{0}; ///< Time since the last progress.
   std::string hindrance = {};        ///< Sentence on what the join or the leave waits for.
 

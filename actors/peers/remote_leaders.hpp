@@ -13,6 +13,8 @@ namespace kommander {
 /// Remembers the leader of each partition. Without a known leader, it selects the replicas in turn.
 class remote_leaders {
 public:
+  static constexpr std::size_t known_max = 100'000; ///< Maximum partitions in the table; more than a cluster has.
+
   /// Returns the placement of a partition. If the partition follows the roster, `replicas` has all members.
   static partition_placement places_of(const partition_map* map, partition_id partition) {
     const auto* known = map != nullptr ? map->find(partition) : nullptr;
@@ -33,7 +35,7 @@ public:
     std::erase(nodes, self);
     if (nodes.empty())
       return {};
-    auto& known = known_[partition];
+    auto& known = slot_of(partition);
     if (known.leads && known.leads != self && where.hosts(known.leads))
       return known.leads;
     auto next = std::ranges::upper_bound(nodes, known.last);
@@ -45,7 +47,7 @@ public:
   /// because a replica that was removed from its group does not learn the new leader.
   /// A new `term` of the replica here ends what was told before: it has learned of an election.
   [[nodiscard]] bool has_denied(partition_id partition, node_id node, raft_term term = {}) {
-    auto& known = known_[partition];
+    auto& known = slot_of(partition);
     if (term > known.term)
       known = {{}, known.last, {}, term};
     return known.denied == node;
@@ -53,7 +55,7 @@ public:
 
   /// Records the answer of `from`, or its absence, and the leader that it names.
   void told(partition_id partition, node_id from, status code, node_id leader) {
-    auto& known = known_[partition];
+    auto& known = slot_of(partition);
     // A new leader names itself while it still applies earlier entries.
     auto denies =
       leader != from
@@ -77,6 +79,13 @@ private:
     node_id denied; ///< Last node that has denied its leadership.
     raft_term term; ///< Term of the replica here.
   };
+
+  /// Removed partitions would stay for ever. The table only saves requests, so it may begin again.
+  remote& slot_of(partition_id partition) {
+    if (known_.size() >= known_max && !known_.contains(partition))
+      known_.clear();
+    return known_[partition];
+  }
 
   std::map<partition_id, remote> known_;
 };

@@ -105,6 +105,7 @@ public:
   std::uint64_t round_heard = 0; ///< Last heartbeat round that the peer answered.
   bool quarantined = false;      ///< `quarantined` of the last answer.
   bool machine_hangs = false;    ///< `machine_hangs` of the last answer.
+  bool disk_full = false;        ///< `disk_full` of the last answer.
   std::uint64_t round_slept = 0; ///< Last round that it answered as quiescent.
 
 private:

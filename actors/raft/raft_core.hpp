@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "actors/raft/configuration.hpp"
+#include "actors/raft/jitter_source.hpp"
 #include "actors/raft/lazy_deque.hpp"
 #include "actors/raft/proposal_callers.hpp"
 #include "actors/raft/quorum.hpp"
@@ -36,18 +37,6 @@
 #include "kommander/wal.hpp"
 
 namespace kommander {
-
-/// Generator for election jitter (SplitMix64). The seed determines the whole run.
-class jitter_source {
-public:
-  explicit jitter_source(std::uint64_t seed) noexcept : state_{seed} {}
-
-  /// Returns a number in [low, high], or `low` if the range is empty.
-  std::int64_t between(std::int64_t low, std::int64_t high) noexcept;
-
-private:
-  std::uint64_t state_;
-};
 
 /// Settings of one core. Times and limits have the meaning of the settings of `raft_config` with the same names.
 struct raft_core_options {
@@ -560,8 +549,8 @@ private:
   time_point now_{};
 
   log_index commit_;
-  log_index applied_;       ///< Last entry applied by the state machine.
-  log_index apply_sent_;    ///< Last entry sent to the state machine.
+  log_index applied_;    ///< Last entry applied by the state machine.
+  log_index apply_sent_; ///< Last entry sent to the state machine.
   bool apply_reading_ = false;
   bool apply_read_failed_ = false;
 

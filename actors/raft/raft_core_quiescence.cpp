@@ -35,6 +35,8 @@ bool raft_core::is_quiet(const leader& self) const {
     return false; // it still has to hand over
   auto keeps_up = [&](const auto& item) {
     const progress& peer = item.second;
+    if (peer.disk_full)
+      return false; // only a heartbeat shows that it has room again
     return peer.match() == last && peer.mode() == replication_mode::replicate && peer.commit_sent >= last
            && peer.round_heard + unanswered_rounds_max >= self.round;
   };

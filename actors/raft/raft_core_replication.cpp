@@ -162,6 +162,7 @@ void raft_core::on(const raft_message& message, const heartbeat_reply& reply) {
     peer.round_heard = reply.round;
     peer.quarantined = reply.quarantined;
     peer.machine_hangs = reply.machine_hangs;
+    peer.disk_full = reply.disk_full;
   }
   if (reply.quiesced && reply.round <= self->round)
     peer.round_slept = std::max(peer.round_slept, reply.round);

@@ -34,9 +34,10 @@ bool exists(const partition_info* found) {
   return found != nullptr && found->state != partition_state::removed;
 }
 
-/// Refuses a command for a partition that does not exist. `found`: the removed partition, or null.
-map_outcome missing(partition_id id, const partition_info* found) {
-  return refused(status::unknown_partition, found == nullptr ? "there is no " + name(id) : name(id) + " was removed");
+/// Refuses a command for a partition that does not exist.
+map_outcome missing(partition_id id, const partition_map& map) {
+  return refused(status::unknown_partition,
+                 map.was_removed(id) ? name(id) + " was removed" : "there is no " + name(id));
 }
 
 map_outcome missing(operation_id id) {
@@ -187,10 +188,10 @@ map_outcome map_state::apply(operation_id id, const map_begin& command) {
   if (const auto* same = find_done(map_, command))
     return repeated(same->id, same->target);
   auto* source = find(command.source);
-  if (source != nullptr && !exists(source) && command.kind == operation_kind::remove)
+  if (map_.was_removed(command.source) && command.kind == operation_kind::remove)
     return repeated({}, command.source);
   if (!exists(source))
-    return missing(command.source, source);
+    return missing(command.source, map_);
   if (const auto* other = map_.running_at(command.source);
       other != nullptr && !(command.kind == operation_kind::remove && command.force))
     return occupied(*other, command.source);
@@ -222,8 +223,9 @@ map_outcome map_state::remove_lost(operation_id id, partition_info& lost) {
   add_operation(id, operation_kind::remove, lost);
   if (exists(&lost)) // the rollback of a split removes its target
     remove(lost);
+  auto removed = lost.id; // before `lost` moves in memory
   end(id, operation_phase::done);
-  return changed(id, lost.id);
+  return changed(id, removed);
 }
 
 map_outcome map_state::begin_split(operation_id id, const map_begin& command, partition_info& source) {
@@ -262,7 +264,7 @@ map_outcome map_state::begin_merge(operation_id id, const map_begin& command, pa
     return refused(status::invalid_argument, "a partition cannot be merged with itself");
   auto* target = find(command.target);
   if (!exists(target))
-    return missing(command.target, target);
+    return missing(command.target, map_);
   if (const auto* other = map_.running_at(command.target))
     return occupied(*other, command.target);
   if (source.routed != target->routed)
@@ -352,7 +354,7 @@ map_outcome map_state::apply(operation_id, const map_replication& change) {
     return refused(status::invalid_argument, too_many_replicas(change.factor));
   auto* found = change.partition ? find(change.partition) : nullptr;
   if (change.partition && !exists(found))
-    return missing(change.partition, found);
+    return missing(change.partition, map_);
   auto& factor = found != nullptr ? found->placement.factor : map_.replication_factor;
   if (factor == change.factor)
     return repeated({}, change.partition);
@@ -372,7 +374,7 @@ map_outcome map_state::apply(operation_id, const map_prefer& change) {
                    "no member is in zone \"" + zone + "\": use a zone of the members, which is their setting zone");
   auto* found = change.partition ? find(change.partition) : nullptr;
   if (change.partition && !exists(found))
-    return missing(change.partition, found);
+    return missing(change.partition, map_);
   leader_preference next{without_disk(node), zone};
   auto& present = found != nullptr ? found->preferred : map_.preferred;
   if (present == next)
@@ -384,7 +386,7 @@ map_outcome map_state::apply(operation_id, const map_prefer& change) {
 map_outcome map_state::apply(operation_id, const map_place& step) {
   auto* found = find(step.partition);
   if (!exists(found))
-    return missing(step.partition, found);
+    return missing(step.partition, map_);
   auto result = change_placement(*found, map_.roster, step, map_.version + 1);
   if (result.code != status::success)
     return refused(result.code, std::move(result.reason));
@@ -439,7 +441,16 @@ void map_state::end(operation_id id, operation_phase how) {
   if (ended_.size() > ended_operations_max) {
     std::erase_if(map_.operations, [&](const auto& x) { return x.id == ended_.front(); });
     ended_.erase(ended_.begin());
+    forget_removed();
   }
+}
+
+/// A removed partition stays while an operation names it, or while only its record shows that its id is used.
+void map_state::forget_removed() {
+  std::erase_if(map_.partitions, [this](const partition_info& partition) {
+    auto names_it = [&](const operation_info& x) { return x.source == partition.id || x.target == partition.id; };
+    return !exists(&partition) && partition.id < map_.next_id && std::ranges::none_of(map_.operations, names_it);
+  });
 }
 
 // -- records --------------------------------------------------------------------------------------------------------
@@ -471,12 +482,16 @@ map_outcome map_state::changed(operation_id operation, partition_id partition) {
 /// Returns the reason why a partition with this id cannot be created. 0: the next free id.
 std::optional<map_outcome> map_state::refusal_of_new(partition_id id) const {
   if (kept_ >= partitions_max)
-    return refused(status::errored, "there are already " + std::to_string(kept_) + " partitions, the maximum");
-  if (const auto* known = map_.find(id))
-    return refused(status::errored,
-                   name(id)
-                     + (known->state == partition_state::removed ? " was removed, and its id cannot be used again"
-                                                                 : " already exists"));
+    return refused(status::errored, "there are already " + std::to_string(kept_)
+                                      + " partitions, the maximum: merge or remove some of them");
+  if (map_.was_removed(id))
+    return refused(status::errored, name(id) + " was removed, and its id cannot be used again");
+  if (map_.find(id) != nullptr)
+    return refused(status::errored, name(id) + " already exists");
+  if (auto removed = map_.partitions.size() - kept_; id > map_.next_id && removed >= removed_max)
+    return refused(status::errored, name(id) + " has a chosen id, but the map remembers " + std::to_string(removed)
+                                      + " removed partitions, and the maximum is " + std::to_string(removed_max)
+                                      + ": omit the id, so that the cluster selects it");
   if (!id && map_.next_id > id_max)
     return refused(status::errored, "no partition id is left");
   return std::nullopt;

@@ -6,6 +6,7 @@
 ///    removals with `allow_unowned_range`, and by new partitions that fill a gap.
 ///  - Each partition has at most one operation in progress. An operation's id is the index of its first entry.
 ///  - Ids are not used again. Each change of a partition's ownership raises its generation.
+///  - Each id below `next_id` was used. So the map can forget removed partitions with such ids, and does not grow.
 ///  - At least one voter is not leaving (see roster_steps.hpp). The first voters of a new partition are voters of the
 ///    roster, as many as it needs replicas (see placement_steps.hpp).
 #pragma once
@@ -46,6 +47,7 @@ class map_state {
 public:
   // All replicas must use the same values, so these are not settings. Other values require a new format of the log.
   static constexpr std::uint64_t partitions_max = 65'536;   ///< Maximum number of partitions that are not removed.
+  static constexpr std::uint64_t removed_max = 10'000;      ///< Removed partitions in the map that end chosen ids.
   static constexpr std::size_t ended_operations_max = 64;   ///< Maximum number of ended operations in the map.
   static constexpr partition_id id_max{0x7fffffffffffffff}; ///< Highest id of a partition.
 
@@ -96,6 +98,7 @@ private:
   void commit(operation_info& operation);
   void roll_back(operation_info& operation, const std::string& reason);
   void end(operation_id id, operation_phase how);
+  void forget_removed();
 
   [[nodiscard]] const partition_info* only_led_by(node_id id) const;
   map_outcome changed(operation_id operation, partition_id partition);

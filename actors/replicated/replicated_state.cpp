@@ -16,12 +16,13 @@ entry_outcome refusal(const entry& x, const session_table::answer& known, std::u
   switch (known.what) {
     case session_table::knowledge::done: return {status::success, known.first.ticket, known.first.index, {}};
     case session_table::knowledge::no_room:
-      return {status::proposal_queue_full,
-              {},
-              {},
-              "the partition has " + std::to_string(counted_sessions_max)
-                + " sessions that began with sequence 1, the maximum; each ends an hour after its last request. Wait, or "
-                + remedy};
+      return {
+        status::proposal_queue_full,
+        {},
+        {},
+        "the partition has " + std::to_string(counted_sessions_max)
+          + " sessions that began with sequence 1, the maximum; each ends an hour after its last request. Wait, or "
+          + remedy};
     default:
       return {status::session_expired,
               {},
@@ -50,7 +51,8 @@ replicated_state::effect replicated_state::commit(entry x) {
   milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
   auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;
   auto is_fresh = !known || known->what == session_table::knowledge::fresh;
-  auto result = is_fresh ? commit_kind(std::move(x)) : effect{{}, refusal(x, *known, sessions_.first_sequence(milliseconds_))};
+  auto result =
+    is_fresh ? commit_kind(std::move(x)) : effect{{}, refusal(x, *known, sessions_.first_sequence(milliseconds_))};
   if (result.deliver)
     last_delivered_ = index_;
   return result;

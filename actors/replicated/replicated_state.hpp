@@ -24,7 +24,7 @@ struct entry_outcome {
   status code = status::success;
   hlc_timestamp ticket;
   log_index index;
-  std::string reason; ///< Explanation for the user; empty on success.
+  std::string reason;               ///< Explanation for the user; empty on success.
   std::uint64_t first_sequence = 0; ///< As in `propose_result`.
 };
 

@@ -53,8 +53,8 @@ public:
     auto time = present_time();
     for (std::size_t copied = 0; const auto& [id, from] : copies_) {
       show("logs", copied++);
-      auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time)
-                                + "&" + hold(from.node));
+      auto path = path_of(id, "log?from=" + std::to_string(from.index + 1) + "&until=" + std::to_string(time) + "&"
+                                + hold(from.node));
       if (auto answer = node(from.node).download(path, log_file_of(line_.folder, id)); !answer.ok())
         refuse(id, cluster_.name_of(from.node) + ": " + answer.reason);
     }

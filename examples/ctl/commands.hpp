@@ -14,6 +14,10 @@ void show_settings(const options& line);
 void show_metrics(const options& line);
 void show_names(const options& line); ///< For the completion of a shell.
 
+// Answers for scripts: health.cpp
+void show_health(const options& line);
+void can_stop(const options& line);
+
 // Leaders and members: nodes.cpp
 void drain(const options& line);
 void maintain(const options& line);

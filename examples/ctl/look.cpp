@@ -15,8 +15,8 @@ namespace {
 /// Partitions that `status` lists at most. `partitions` lists all of them.
 constexpr std::size_t troubled_max = 8;
 
-value shown(health x) {
-  static constexpr tone tones[] = {tone::good, tone::plain, tone::warning, tone::warning, tone::bad, tone::bad};
+value shown(member_health x) {
+  static constexpr tone tones[] = {tone::good, tone::warning, tone::bad, tone::bad};
   return {to_string(x), tones[static_cast<std::size_t>(x)]};
 }
 
@@ -55,14 +55,14 @@ table members_table(const survey& seen) {
 
 /// Returns the state of a partition in a word.
 value condition_of(const partition_view& x) {
-  if (!x.has_majority)
-    return {"no majority", tone::bad};
-  if (!x.leader)
-    return {"no leader", tone::bad};
-  if (!x.leader_answers)
-    return {"leader silent", tone::warning};
-  if (std::ranges::any_of(x.replicas, [](const auto& replica) { return !replica.status->failure.empty(); }))
-    return {"failed replica", tone::bad};
+  switch (x.health) {
+    case partition_health::no_majority: return {"no majority", tone::bad};
+    case partition_health::no_leader: return {"no leader", tone::bad};
+    case partition_health::stalled: return {"no writes", tone::bad};
+    case partition_health::failed: return {"failed replica", tone::bad};
+    case partition_health::lagging: return {"replica behind", tone::warning};
+    default: break;
+  }
   if (x.info != nullptr && x.info->state != partition_state::active)
     return {to_string(x.info->state), tone::warning};
   if (x.info != nullptr && x.info->placement.phase != placement_phase::settled)
@@ -101,7 +101,7 @@ table partitions_table(const survey& seen, const std::vector<const partition_vie
     if (x->info != nullptr && x->info->routed)
       keys = value::array({x->info->range.first, x->info->range.last})
                .shown_as(std::to_string(x->info->range.first) + "-" + std::to_string(x->info->range.last));
-    result.rows.push_back({x->id.value(), condition_of(*x), x->leader ? seen.name_of(x->leader) : "",
+    result.rows.push_back({x->partition.value(), condition_of(*x), x->leader ? seen.name_of(x->leader) : "",
                            value::array({voters.begin(), voters.end()}), last_entry_of(*x), lag_of(*x), keys});
   }
   return result;
@@ -122,18 +122,6 @@ table operations_table(const survey& seen) {
   return result;
 }
 
-value warnings_json(const std::vector<warning>& warnings) {
-  std::vector<value> result;
-  for (const auto& x : warnings) {
-    std::vector<value> partitions;
-    for (auto id : x.partitions)
-      partitions.emplace_back(id.value());
-    result.push_back(value::object(
-      {{"severe", x.is_severe}, {"text", x.text}, {"remedy", x.remedy}, {"partitions", value::array(partitions)}}));
-  }
-  return value::array(result);
-}
-
 /// Returns all partitions, those in trouble first.
 std::vector<const partition_view*> sorted(const survey& seen) {
   std::vector<const partition_view*> result;
@@ -141,18 +129,19 @@ std::vector<const partition_view*> sorted(const survey& seen) {
     result.push_back(&x);
   auto rank = [](const partition_view* x) {
     auto colour = condition_of(*x).colour();
-    return !x->has_majority ? 0 : colour == tone::bad ? 1 : colour == tone::warning ? 2 : 3;
+    return x->health == partition_health::no_majority ? 0 : colour == tone::bad ? 1 : colour == tone::warning ? 2 : 3;
   };
   std::ranges::stable_sort(result, {}, rank);
   return result;
 }
 
 void write_summary(screen& out, const survey& seen) {
-  auto up = std::ranges::count_if(seen.nodes, [](const node_view& x) { return x.state <= health::hidden; });
-  auto accepting = static_cast<std::size_t>(std::ranges::count(seen.partitions, true, &partition_view::leader_answers));
+  auto up = std::ranges::count(seen.nodes, member_health::up, &node_view::state);
+  auto accepting =
+    static_cast<std::size_t>(std::ranges::count_if(seen.partitions, takes_writes, &partition_view::health));
   auto all = seen.partitions.size();
   out.write("Cluster " + seen.cluster_id + ": " + std::to_string(up) + " of " + counted(seen.nodes.size(), "member")
-              + " up, " + std::to_string(accepting) + " of " + counted(all, "partition") + " have a leader.",
+              + " up, " + std::to_string(accepting) + " of " + counted(all, "partition") + " take writes.",
             accepting == all ? tone::good : tone::bad);
 }
 
@@ -174,7 +163,6 @@ raft_actor chosen_node(session& cluster, const std::string& name) {
 void show_status(const options& line) {
   session cluster{line.where};
   auto seen = look_at(cluster);
-  auto warnings = warnings_of(seen);
   auto partitions = sorted(seen);
   auto operations = operations_table(seen);
   screen out;
@@ -184,12 +172,9 @@ void show_status(const options& line) {
                            {"members", members_table(seen).json()},
                            {"partitions", partitions_table(seen, partitions).json()},
                            {"operations", operations.json()},
-                           {"warnings", warnings_json(warnings)}});
+                           {"findings", findings_json(cluster, seen.findings)}});
   write_summary(out, seen);
-  for (const auto& x : warnings) {
-    out.write(x.text, x.is_severe ? tone::bad : tone::warning, "! ");
-    out.write(x.remedy, tone::plain, "  ");
-  }
+  write_findings(out, seen.findings);
   out.heading("Members");
   out.write(members_table(seen));
   out.write("All members read format " + std::to_string(seen.map.format) + " of messages and logs.");
@@ -263,7 +248,7 @@ void show_partitions(const options& line) {
     auto all = partitions_table(seen, partitions);
     return line.json ? out.write_json({{"partitions", all.json()}}) : out.write(all);
   }
-  std::erase_if(partitions, [&](const partition_view* x) { return x->id.value() != *line.partition; });
+  std::erase_if(partitions, [&](const partition_view* x) { return x->partition.value() != *line.partition; });
   if (partitions.empty())
     throw ending{exit_status::refused, "there is no partition " + std::to_string(*line.partition)
                                          + ". kommanderctl partitions lists all of them"};

@@ -93,8 +93,9 @@ result<membership_result> remove_dead(session& cluster, node_id id, milliseconds
 std::string danger_of_stop(session& cluster, node_id id) {
   auto name = cluster.name_of(id);
   auto verdict = after_acceptance("the command for " + name, [&] { return diagnose(cluster, {{id}}).without; });
-  return verdict.safe ? ""
-                      : "Do not stop " + name + " yet: " + verdict.reason + ". To wait: kommanderctl can-stop --wait " + name;
+  return verdict.safe
+           ? ""
+           : "Do not stop " + name + " yet: " + verdict.reason + ". To wait: kommanderctl can-stop --wait " + name;
 }
 
 } // namespace

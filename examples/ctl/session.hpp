@@ -27,7 +27,7 @@ enum class exit_status {
 /// End of the program with a message for standard error. Thrown by commands.
 struct ending {
   exit_status status = exit_status::done;
-  std::string message;
+  std::string message; ///< Empty: the command has written its result.
 };
 
 /// Returns the exit status for the status of a request.

@@ -1,10 +1,7 @@
 #include "survey.hpp"
 
-#include "output.hpp"
-
 #include <algorithm>
 #include <future>
-#include <set>
 
 namespace ctl {
 
@@ -12,91 +9,60 @@ using namespace kommander;
 
 namespace {
 
-struct report {
-  result<node_status> status{failure{}};
-  membership seen;
-};
+/// A diagnosis may take two rounds, and thousands of busy partitions answer one after the other.
+constexpr std::chrono::seconds report_time{25};
 
-report ask_member(session& cluster, node_id id) {
+std::ptrdiff_t members_up(const diagnosis& found) {
+  return std::ranges::count(found.members, member_health::up, &member_diagnosis::health);
+}
+
+result<diagnosis> diagnosis_of(session& cluster, node_id id, const get_diagnosis& question) {
   auto node = cluster.node(id);
   if (!node)
-    return {node.error(), {}};
-  constexpr std::chrono::seconds status_time{15}; // thousands of busy partitions answer one after the other
-  auto seen = cluster.ask(*node, get_membership{});
-  auto status = seen ? cluster.ask(*node, get_status{}, status_time) : seen.error();
-  if (status)
-    return {std::move(status), *seen};
-  cluster.forget(*node);
-  return {status.error(), {}};
-}
-
-/// Returns the state of a member without a report, from the reports of the others.
-health judge(const member_info& member, const std::set<node_id>& suspects, const std::set<node_id>& dead) {
-  if (dead.contains(member.id))
-    return health::dead;
-  if (suspects.contains(member.id))
-    return health::suspect;
-  return member.client.port == 0 ? health::hidden : health::silent;
-}
-
-bool is_majority(const std::vector<node_id>& voters, const survey& seen) {
-  auto is_living = [&](node_id voter) {
-    const auto* node = seen.find(voter);
-    return node != nullptr && is_alive(node->state);
-  };
-  return 2 * std::ranges::count_if(voters, is_living) > std::ssize(voters);
-}
-
-/// Sets the voters, and whether a majority of them is alive.
-void add_voters(const survey& seen, partition_view& to) {
-  auto all = seen.map.roster.in_role(member_role::voter);
-  if (to.info == nullptr || !to.info->placement.is_placed()) {
-    to.voters = all;
-    to.has_majority = is_majority(all, seen);
-    return;
-  }
-  const auto& placement = to.info->placement;
-  to.voters = placement.phase == placement_phase::adding ? placement.former : placement.replicas;
-  to.has_majority = is_majority(to.voters, seen)
-                    && (placement.phase != placement_phase::switching || is_majority(placement.former, seen));
-}
-
-/// Sets the replicas and the leader. A leader without a client port is known only from its followers.
-void add_replicas(const survey& seen, partition_view& to) {
-  raft_term term;
-  for (const auto& node : seen.nodes) {
-    auto found = std::ranges::lower_bound(node.status.partitions, to.id, {}, &partition_status::partition);
-    if (found == node.status.partitions.end() || found->partition != to.id)
-      continue;
-    to.replicas.push_back({node.member.id, &*found});
-    const auto* leader = seen.find(found->leader.id);
-    auto leads = found->role == raft_role::leader;
-    if (found->term >= term
-        && (leads || (leader != nullptr && leader->state != health::up && is_alive(leader->state)))) {
-      to.leader = leads ? node.member.id : found->leader.id;
-      term = found->term;
-    }
-  }
-  if (!to.has_majority)
-    to.leader = {}; // a leader that has lost its majority notices this later
-  const auto* leader = seen.find(to.leader);
-  to.leader_answers = leader != nullptr && leader->state <= health::hidden;
+    return node.error();
+  auto answers = cluster.ask(*node, get_leader{system_partition}); // a paused node is noticed sooner
+  if (!answers)
+    cluster.forget(*node);
+  return answers ? cluster.ask(*node, question, report_time) : answers.error();
 }
 
 } // namespace
 
-// -- views ----------------------------------------------------------------------------------------------------------
+diagnosis diagnose(session& cluster, const get_diagnosis& question) {
+  cluster.members();
+  auto best = cluster.read(question, report_time);
+  std::vector<std::future<result<diagnosis>>> others;
+  auto misses_some = members_up(best) < std::ssize(best.members);
+  for (const auto& member : best.members)
+    if (misses_some && member.node != best.node)
+      others.push_back(std::async(std::launch::async, diagnosis_of, std::ref(cluster), member.node, question));
+  for (auto& other : others)
+    if (auto found = other.get(); found && members_up(*found) > members_up(best))
+      best = *std::move(found);
+  return best;
+}
 
-std::string_view to_string(health x) noexcept {
-  switch (x) {
-    case health::up: return "up";
-    case health::hidden: return "no client port";
-    case health::silent: return "no answer";
-    case health::suspect: return "suspect";
-    case health::dead: return "dead";
-    case health::empty: return "empty disk";
+void write_findings(screen& out, const std::vector<finding>& findings) {
+  for (const auto& x : findings) {
+    out.write(x.text, x.severity == finding_severity::critical ? tone::bad : tone::warning, "! ");
+    out.write(x.remedy, tone::plain, "  ");
   }
-  return "invalid";
+}
+
+value findings_json(session& cluster, const std::vector<finding>& findings) {
+  std::vector<value> result;
+  for (const auto& x : findings) {
+    std::vector<value> partitions;
+    for (auto id : x.partitions)
+      partitions.emplace_back(id.value());
+    result.push_back(value::object({{"code", to_string(x.code)},
+                                    {"severity", to_string(x.severity)},
+                                    {"node", x.node ? cluster.name_of(x.node) : ""},
+                                    {"partitions", value::array(partitions)},
+                                    {"text", x.text},
+                                    {"remedy", x.remedy}}));
+  }
+  return value::array(result);
 }
 
 const partition_status* partition_view::leading() const noexcept {
@@ -104,14 +70,9 @@ const partition_status* partition_view::leading() const noexcept {
   return leader && found != replicas.end() ? found->status : nullptr;
 }
 
-const node_view* survey::find(node_id id) const noexcept {
-  auto found = std::ranges::find(nodes, id, [](const node_view& x) { return x.member.id; });
-  return found != nodes.end() ? &*found : nullptr;
-}
-
 std::string survey::name_of(node_id id) const {
-  const auto* node = find(id);
-  return node != nullptr && !node->member.name.empty() ? node->member.name : to_string(id);
+  const auto* member = map.roster.find(id);
+  return member != nullptr && !member->name.empty() ? member->name : to_string(id);
 }
 
 std::vector<std::string> survey::names_of(const std::vector<node_id>& ids) const {
@@ -122,49 +83,38 @@ std::vector<std::string> survey::names_of(const std::vector<node_id>& ids) const
   return result;
 }
 
-// -- asking -----------------------------------------------------------------------------------------------------------
-
 survey look_at(session& cluster) {
+  auto found = diagnose(cluster);
+  auto judge = cluster.node(found.node);
+  auto through = judge ? *judge : cluster.any_node();
   survey seen;
-  auto first = cluster.members();
-  std::vector<std::future<report>> reports;
-  for (const auto& member : first.roster.members)
-    reports.push_back(std::async(std::launch::async, ask_member, std::ref(cluster), member.id));
-  std::set<node_id> suspects{first.suspects.begin(), first.suspects.end()};
-  std::set<node_id> dead{first.dead.begin(), first.dead.end()};
-  for (std::size_t i = 0; i < reports.size(); ++i) {
-    auto [status, own] = reports[i].get();
-    auto& node = seen.nodes.emplace_back();
-    node.member = first.roster.members[i];
-    if (!status) {
-      node.problem = status.error().message;
-      continue;
-    }
-    if (!own.roster.version && (dead.contains(node.member.id) || suspects.contains(node.member.id))) {
-      node.state = health::empty; // the other members miss its former disk
-      continue;
-    }
-    node.state = health::up;
-    node.status = *std::move(status);
-    seen.cluster_id = node.status.cluster_id;
-    suspects.insert(own.suspects.begin(), own.suspects.end());
-    dead.insert(own.dead.begin(), own.dead.end());
+  auto map = cluster.ask(through, get_partition_map{}, report_time);
+  seen.map = map ? *std::move(map) : cluster.read(get_partition_map{});
+  seen.findings = std::move(found.findings);
+  std::vector<std::future<result<node_status>>> reports;
+  for (const auto& member : seen.map.roster.members) {
+    auto judged = std::ranges::find(found.members, member.id, &member_diagnosis::node);
+    auto state = judged != found.members.end() ? judged->health : member_health::silent;
+    seen.nodes.push_back({member, state, {}});
+    reports.push_back(std::async(std::launch::async, [&cluster, through, state, id = member.id] {
+      return state == member_health::up ? cluster.ask(through, get_status{.node = id}, report_time) : failure{};
+    }));
   }
-  for (auto& node : seen.nodes)
-    if (node.state == health::dead)
-      node.state = judge(node.member, suspects, dead);
-  std::ranges::sort(seen.nodes, comes_before, [](const node_view& x) { return x.member.name; });
-  seen.map = cluster.read(get_partition_map{});
-  seen.partitions.emplace_back(); // partition 0
-  for (const auto& partition : seen.map.partitions)
-    if (partition.state != partition_state::removed) {
-      auto& view = seen.partitions.emplace_back();
-      view.id = partition.id;
-      view.info = &partition;
+  for (std::size_t i = 0; i < reports.size(); ++i)
+    if (auto status = reports[i].get()) {
+      seen.cluster_id = status->cluster_id;
+      seen.nodes[i].status = *std::move(status);
     }
-  for (auto& partition : seen.partitions) {
-    add_voters(seen, partition);
-    add_replicas(seen, partition);
+  std::ranges::sort(seen.nodes, comes_before, [](const node_view& x) { return x.member.name; });
+  for (auto& judged : found.partitions) {
+    auto id = judged.partition;
+    auto& view = seen.partitions.emplace_back(partition_view{std::move(judged), seen.map.find(id)});
+    for (const auto& node : seen.nodes) {
+      const auto& all = node.status.partitions;
+      if (auto own = std::ranges::lower_bound(all, id, {}, &partition_status::partition);
+          own != all.end() && own->partition == id)
+        view.replicas.push_back({node.member.id, &*own});
+    }
   }
   return seen;
 }

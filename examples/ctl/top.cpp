@@ -137,7 +137,7 @@ private:
                  {}};
     for (const auto& row : rows) {
       auto leader = row.partition->leader;
-      result.rows.push_back({row.partition->id.value(), leader ? seen.name_of(leader) : "", rounded(row.rate),
+      result.rows.push_back({row.partition->partition.value(), leader ? seen.name_of(leader) : "", rounded(row.rate),
                              time_value(row.busiest.commit_wait_p50), time_value(row.busiest.commit_wait_p99),
                              row.queued, row.lag});
     }

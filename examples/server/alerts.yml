@@ -2,24 +2,24 @@
 groups:
   - name: kommander
     rules:
-      - alert: KommanderPartitionWithoutLeader
-        expr: max(kommander_partitions{state="leaderless"}) > 0
+      - alert: KommanderCritical
+        expr: max by (code) (kommander_findings{severity="critical"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions have no leader and accept no writes"
-      - alert: KommanderPartitionFailed
-        expr: kommander_partitions{state="failed"} > 0
-        for: 10s
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $value }} partitions have stopped on {{ $labels.instance }}"
-      - alert: KommanderMemberDead
-        expr: max(kommander_members{state="dead"}) > 0
-        for: 1m
+          summary: "finding {{ $labels.code }}: kommanderctl health names the cause and the remedy"
+      - alert: KommanderWarning
+        expr: max by (code) (kommander_findings{severity="warning"}) > 0
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} members of the cluster do not answer"
+          summary: "finding {{ $labels.code }}: kommanderctl health names the cause and the remedy"
+      - alert: KommanderNoticeLasts
+        expr: max by (code) (kommander_findings{severity="notice"}) > 0
+        for: 12h
+        labels: {severity: warning}
+        annotations:
+          summary: "finding {{ $labels.code }} has lasted for half a day"
       - alert: KommanderMemberLost
         expr: max(quantile_over_time(0.9, kommander_members{state="all"}[1d])) - max(kommander_members{state="all"}) > 0
         for: 1m
@@ -32,12 +32,6 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} sends no metrics"
-      - alert: KommanderFollowerBehind
-        expr: kommander_follower_lag_entries > 10000
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.peer }} lacks {{ $value }} entries of a partition"
       - alert: KommanderSlowDisk
         expr: histogram_quantile(0.99, rate(kommander_wal_write_seconds_bucket[5m])) > 0.1
         for: 5m

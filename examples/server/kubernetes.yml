@@ -81,7 +81,7 @@ spec:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
-          readinessProbe:
+          readinessProbe: # the node votes and has caught up, so an update continues with the next pod
             httpGet: {path: /readyz, port: http, scheme: HTTPS}
             timeoutSeconds: 5
             periodSeconds: 5

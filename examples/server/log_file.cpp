@@ -2,11 +2,13 @@
 
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include <spdlog/async.h>
+#include <spdlog/sinks/dist_sink.h>
 #include <spdlog/spdlog.h>
 
 namespace server {
@@ -15,6 +17,30 @@ namespace {
 
 /// Maximum number of unwritten lines, with about 400 bytes each.
 constexpr std::size_t waiting_lines_max = 1024;
+
+/// Passes lines on, and reports those that the queue has dropped. Only the thread of `queue` calls it.
+class loss_reporter final : public spdlog::sinks::dist_sink_mt {
+public:
+  loss_reporter(std::vector<spdlog::sink_ptr> outputs, spdlog::details::thread_pool& queue)
+    : dist_sink{std::move(outputs)},
+      queue_{queue} {
+    // nop
+  }
+
+protected:
+  void sink_it_(const spdlog::details::log_msg& line) override {
+    auto lost = queue_.overrun_counter();
+    if (auto before = std::exchange(reported_, lost); lost > before) {
+      auto text = std::to_string(lost - before) + " log lines are lost, because the output was blocked";
+      dist_sink::sink_it_({line.time, {}, line.logger_name, spdlog::level::warn, text});
+    }
+    dist_sink::sink_it_(line);
+  }
+
+private:
+  spdlog::details::thread_pool& queue_;
+  std::size_t reported_ = 0;
+};
 
 } // namespace
 
@@ -55,8 +81,9 @@ bool log_file::append(std::string_view text) {
 void write_log_to(const log_file_ptr& file) {
   spdlog::init_thread_pool(waiting_lines_max, 1);
   auto sinks = file ? std::vector<spdlog::sink_ptr>{file} : spdlog::default_logger()->sinks();
-  spdlog::set_default_logger(std::make_shared<spdlog::async_logger>(
-    "", sinks.begin(), sinks.end(), spdlog::thread_pool(), spdlog::async_overflow_policy::overrun_oldest));
+  auto output = std::make_shared<loss_reporter>(std::move(sinks), *spdlog::thread_pool());
+  spdlog::set_default_logger(std::make_shared<spdlog::async_logger>("", std::move(output), spdlog::thread_pool(),
+                                                                    spdlog::async_overflow_policy::overrun_oldest));
 }
 
 } // namespace server

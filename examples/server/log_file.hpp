@@ -40,7 +40,7 @@ private:
 using log_file_ptr = std::shared_ptr<log_file>;
 
 /// Sends all log lines of the process to `file`. Null: standard output. A separate thread writes them. If a full pipe
-/// or a slow disk blocks this thread, the oldest waiting lines are lost.
+/// or a slow disk blocks this thread, the oldest waiting lines are lost, and a warning counts them.
 void write_log_to(const log_file_ptr& file);
 
 } // namespace server

@@ -96,18 +96,19 @@ void apply_members(const CLI::App& app, const command_line& line, options& out) 
 }
 
 void apply_discovery(const CLI::App& app, const command_line& line, options& out) {
-  out.discovery = line.discovery == "dns"         ? finding::dns
-                  : line.discovery == "multicast" ? finding::multicast
-                                                  : finding::none;
-  if (out.discovery != finding::dns && !out.dns.name.empty())
+  out.discovery = line.discovery == "dns"         ? discovery_kind::dns
+                  : line.discovery == "multicast" ? discovery_kind::multicast
+                                                  : discovery_kind::none;
+  if (out.discovery != discovery_kind::dns && !out.dns.name.empty())
     refuse("--discovery-name requires --discovery dns");
-  if (out.discovery != finding::multicast && (!line.discovery_key_file.empty() || !out.multicast.interface.empty()))
+  if (out.discovery != discovery_kind::multicast
+      && (!line.discovery_key_file.empty() || !out.multicast.interface.empty()))
     refuse("--discovery-key-file and --discovery-interface require --discovery multicast");
-  if (out.discovery != finding::none && out.members.empty() && app.count("--raft-port") == 0)
+  if (out.discovery != discovery_kind::none && out.members.empty() && app.count("--raft-port") == 0)
     refuse("--discovery " + line.discovery
            + " without --initial-cluster joins an existing cluster, and needs --raft-port (and --raft-host beyond this "
              "machine), where other nodes reach this one");
-  if (out.discovery == finding::dns && out.dns.name.empty())
+  if (out.discovery == discovery_kind::dns && out.dns.name.empty())
     refuse("--discovery dns needs --discovery-name, a host name with the addresses of the nodes");
   out.dns.port = line.discovery_port != 0 ? line.discovery_port : out.raft.port;
   out.multicast.port = line.discovery_port != 0 ? line.discovery_port : out.multicast.port;
@@ -161,9 +162,9 @@ kommander::wal_factory log_of(const options& x) {
 }
 
 kommander::discovery_ptr finder_of(const options& x, const kommander::transport_ptr& net) {
-  if (x.discovery == finding::multicast)
+  if (x.discovery == discovery_kind::multicast)
     return kommander::multicast_discovery(x.multicast);
-  if (x.discovery == finding::dns)
+  if (x.discovery == discovery_kind::dns)
     return kommander::dns_discovery(x.dns, net);
   return nullptr;
 }

@@ -11,14 +11,14 @@
 namespace server {
 
 /// Search for nodes that the command line does not name.
-enum class finding { none, multicast, dns };
+enum class discovery_kind { none, multicast, dns };
 
 struct options {
   kommander::raft_config raft;
   std::vector<kommander::node_info> members;       ///< First members, or with `join` the members to ask.
   std::map<kommander::node_id, std::string> names; ///< Names of `members`.
   bool join = false;                               ///< True if the node joins an existing cluster.
-  finding discovery = finding::none;
+  discovery_kind discovery = discovery_kind::none;
   kommander::multicast_options multicast;
   kommander::dns_options dns;
   std::string wal_adapter = "auto"; ///< "memory", or a name for `wal_by_name`.

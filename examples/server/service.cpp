@@ -2,7 +2,6 @@
 
 #include <dlfcn.h>
 
-#include <algorithm>
 #include <cstdlib>
 #include <iostream>
 
@@ -36,22 +35,28 @@ bool notify(const std::string& state) {
   return send != nullptr;
 }
 
-bool can_serve(const partition_status& partition) {
-  return partition.failure.empty() && partition.leader.id && partition.restored;
+/// Returns why the node is not ready.
+std::string obstacle_in(const diagnosis& found) {
+  for (const auto& partition : found.partitions)
+    if (found.obstacle.empty() && !partition.obstacle.empty())
+      return "partition " + to_string(partition.partition) + " " + partition.obstacle;
+  return found.obstacle;
 }
 
-status_listener::behavior_type await_readiness(status_listener::pointer self) {
-  return {[self](const status_changed& now) {
-    const auto& all = now.status.partitions;
-    auto serving = std::ranges::count_if(all, can_serve);
-    if (!all.empty() && serving == std::ssize(all)) {
-      notify("READY=1\nSTATUS=All partitions on this node have a leader");
+/// The statuses only set the pace. The node is held weakly, so that it can end.
+status_listener::behavior_type await_readiness(status_listener::pointer self, caf::weak_actor_ptr node) {
+  return {[=](const status_changed&) {
+    auto seen = self->make_response_promise<status_seen>();
+    auto judged = [=](const diagnosis& found) mutable {
+      seen.deliver(status_seen{});
+      if (!found.is_ready())
+        return void(notify("STATUS=Not ready: " + obstacle_in(found)));
+      notify("READY=1\nSTATUS=The node votes, and its replicas have caught up");
       self->quit();
-    } else {
-      notify("STATUS=" + std::to_string(serving) + " of " + std::to_string(all.size())
-             + " partitions on this node can serve; the log names the reason");
-    }
-    return status_seen{};
+    };
+    ask(self, caf::actor_cast<raft_actor>(caf::actor_cast<caf::strong_actor_ptr>(node)), get_diagnosis{}, judged,
+        [=](const caf::error&) mutable { seen.deliver(status_seen{}); });
+    return seen;
   }};
 }
 
@@ -59,7 +64,8 @@ status_listener::behavior_type await_readiness(status_listener::pointer self) {
 
 void report_readiness(caf::actor_system& system, const raft_actor& node) {
   if (notify("STATUS=The node starts"))
-    caf::anon_send(node, subscribe_status{system.spawn(await_readiness), look_interval});
+    caf::anon_send(
+      node, subscribe_status{system.spawn(await_readiness, caf::actor_cast<caf::weak_actor_ptr>(node)), look_interval});
 }
 
 void report_stop() {

@@ -40,6 +40,7 @@ operation_result answer_to(const release&);
 node_status answer_to(const get_status&);
 partition_status answer_to(const get_partition_status&);
 node_settings answer_to(const get_settings&);
+diagnosis answer_to(const get_diagnosis&);
 node_metrics answer_to(const get_metrics&);
 partition_map answer_to(const get_partition_map&);
 change_result answer_to(const change_partitions&);

@@ -11,7 +11,6 @@
 #include <variant>
 
 #include "kommander/bytes.hpp"
-#include "kommander/hlc.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {

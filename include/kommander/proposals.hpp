@@ -20,7 +20,6 @@
 #include <vector>
 
 #include "kommander/bytes.hpp"
-#include "kommander/hlc.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"

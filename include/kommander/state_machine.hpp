@@ -51,6 +51,7 @@ struct applied {
   log_index durable_index;
   std::vector<entry_failure> failures; ///< Refused entries of this message.
   std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
+  std::uint64_t state_bytes = 0; ///< Size of the partition's state, for the status; may be an estimate. 0: no news.
 };
 
 /// Calls `apply(entry)` for each entry, and returns the answer without a `durable_index`. `refused` becomes a failure.
@@ -113,6 +114,9 @@ struct durable_state {
   /// `get_durable_index::cluster` at the time when this state was empty; the machine stores it with the state. The
   /// partition does not start with the data of another cluster. 0: not checked.
   std::uint64_t cluster = 0;
+  std::uint64_t state_bytes = 0; ///< As in `applied`.
+  /// Directory of the machine's files. The node refuses proposals before its disk is full. Empty: no disk is watched.
+  std::string directory = {};
 };
 
 /// Requests a part of the state after exactly the entries that the machine received before this message, up to `index`.

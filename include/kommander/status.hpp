@@ -42,6 +42,9 @@ enum class status : std::uint8_t {
   /// The partition's leader hands over to another node. Repeat the request soon at the same node: it accepts requests
   /// again if the transfer fails, and otherwise names the new leader.
   transfer_in_progress = 40,
+  /// The disk of the leader, or those of a majority, have less free space than `disk_reserve_bytes`. Nothing is appended.
+  /// Repeat the request when the disks have space. Reads, checkpoints and administration continue.
+  disk_full = 45,
 };
 
 /// Outcome for the proposed entry.

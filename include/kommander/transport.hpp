@@ -122,7 +122,7 @@ struct transport_context {
   /// Time in which a connected peer with its disk renews the record of its start. If it does not, a later start from its disk
   /// replaces it.
   std::chrono::milliseconds renewal_time_max{150'000};
-  std::size_t frame_bytes_max = std::size_t{1} << 20;    ///< Maximum size of a frame's body.
+  std::size_t frame_bytes_max = std::size_t{1} << 20; ///< Maximum size of a frame's body.
   /// Maximum size of a message, over all its frames. It depends on no setting, so each node receives each entry.
   std::size_t message_bytes_max = std::size_t{128} << 20;
   std::size_t link_window_bytes = std::size_t{16} << 20; ///< Maximum unacknowledged bytes per peer.

@@ -27,9 +27,10 @@ inline std::set<std::string, std::less<>> client_request_types(client_rights rig
                                          "kommander::get_diagnosis",
                                          "kommander::get_metrics"};
   if (rights == client_rights::administration)
-    all.insert({"kommander::checkpoint", "kommander::get_settings", "kommander::transfer_leadership", "kommander::step_down",
-                "kommander::change_partitions", "kommander::create_partition", "kommander::remove_partition",
-                "kommander::split_partition", "kommander::merge_partitions", "kommander::change_membership"});
+    all.insert({"kommander::checkpoint", "kommander::get_settings", "kommander::transfer_leadership",
+                "kommander::step_down", "kommander::change_partitions", "kommander::create_partition",
+                "kommander::remove_partition", "kommander::split_partition", "kommander::merge_partitions",
+                "kommander::change_membership"});
   return all;
 }
 

@@ -1,7 +1,6 @@
 #include "net/http/cluster_view.hpp"
 
 #include <algorithm>
-#include <set>
 
 #include "net/log.hpp"
 
@@ -11,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Maximum number of partitions of a small cluster. Its members report all their replicas, and more often.
+/// Maximum number of partitions of a small cluster. Its members report more often.
 constexpr std::size_t small_cluster_max = 256;
 
 /// Maximum number of events per partition.
@@ -25,80 +24,36 @@ constexpr auto interval_troubled = 300ms;
 /// Time without a request after which the page counts as closed.
 constexpr auto watched_for = 20s;
 
-/// A member that answers later counts as silent.
+/// The figures of a member that answers later are missing.
 constexpr auto member_time = 1500ms;
 
 constexpr auto history_time = 15min;
 
-/// Maximum number of partitions that a warning lists.
-constexpr std::size_t listed_max = 10;
-
-/// State of a partition for the page, the worst last.
-enum class partition_health : std::uint8_t { good, idle, changing, lagging, failed, leaderless };
-
-/// Lag above which the page marks a partition.
-constexpr std::uint64_t lag_shown = 1000;
-
-struct partition_facts {
-  const partition_status* led = nullptr; ///< Status on its leader.
-  node_id leader;
-  std::vector<std::pair<node_id, const partition_status*>> failures;
+/// A partition, and the report of its leader. Null: the leader rests, or there is none.
+struct shown_partition {
+  const partition_diagnosis* judged = nullptr;
+  const partition_status* led = nullptr;
 };
 
-using partition_table = std::map<partition_id, partition_facts>;
+using partition_table = std::map<partition_id, shown_partition>;
 
-bool is_missing(const cluster_facts& facts, node_id member) {
-  return !facts.statuses.contains(member);
-}
-
-partition_table gather(const cluster_facts& facts) {
+partition_table gather(const page_facts& facts) {
   partition_table result;
-  result[system_partition];
-  for (const auto& partition : facts.map.partitions)
-    if (partition.state != partition_state::removed)
-      result[partition.id];
+  for (const auto& partition : facts.judged.partitions)
+    result[partition.partition].judged = &partition;
   for (const auto& [node, status] : facts.statuses)
-    for (const auto& partition : status.partitions) {
-      auto found = result.find(partition.partition);
-      if (found == result.end())
-        continue;
-      auto& known = found->second;
-      if (!partition.failure.empty())
-        known.failures.emplace_back(node, &partition);
-      if (partition.role == raft_role::leader && (known.led == nullptr || known.led->term < partition.term)) {
-        known.led = &partition;
-        known.leader = node;
-      }
-    }
-  const auto& dead = facts.members.dead;
-  for (const auto& partition : facts.here.partitions) { // a silent member may lead it
-    auto found = result.find(partition.partition);
-    auto is_dead = std::ranges::find(dead, partition.leader.id) != dead.end();
-    if (found != result.end() && !found->second.leader && !is_dead && is_missing(facts, partition.leader.id))
-      found->second.leader = partition.leader.id;
-  }
+    for (const auto& partition : status.partitions)
+      if (auto found = result.find(partition.partition); found != result.end() && found->second.judged->leader == node)
+        found->second.led = &partition;
   return result;
 }
 
-std::uint64_t lag_of(const partition_facts& partition) {
+std::uint64_t lag_of(const shown_partition& partition) {
   std::uint64_t result = 0;
   if (partition.led != nullptr)
     for (const auto& peer : partition.led->peers)
       result = std::max(result, peer.lag);
   return result;
-}
-
-partition_health health_of(const cluster_facts& facts, partition_id id, const partition_facts& partition) {
-  if (!partition.leader)
-    return partition_health::leaderless;
-  if (!partition.failures.empty())
-    return partition_health::failed;
-  if (lag_of(partition) > lag_shown)
-    return partition_health::lagging;
-  const auto* info = facts.map.find(id);
-  if (info != nullptr && (info->state != partition_state::active || info->placement.phase != placement_phase::settled))
-    return partition_health::changing;
-  return partition.led != nullptr && partition.led->quiesced ? partition_health::idle : partition_health::good;
 }
 
 cluster_sample sample_of(const partition_table& partitions) {
@@ -121,18 +76,18 @@ cluster_sample sample_of(const partition_table& partitions) {
 }
 
 /// One list per field: a tenth of the size of one object per partition.
-json columns_of(const cluster_facts& facts, const partition_table& partitions) {
+json columns_of(const page_facts& facts, const partition_table& partitions) {
   std::map<node_id, int> positions;
   for (const auto& member : facts.members.roster.members)
     positions.emplace(member.id, static_cast<int>(positions.size()));
   json result{{"id", json::array()},  {"leader", json::array()}, {"health", json::array()},
               {"lag", json::array()}, {"rate", json::array()},   {"p99_us", json::array()}};
   for (const auto& [id, partition] : partitions) {
-    auto leader = positions.find(partition.leader);
+    auto leader = positions.find(partition.judged->leader);
     const auto load = partition.led != nullptr ? partition.led->load : partition_load{};
     result["id"].push_back(id.value());
     result["leader"].push_back(leader != positions.end() ? leader->second : -1);
-    result["health"].push_back(static_cast<int>(health_of(facts, id, partition)));
+    result["health"].push_back(static_cast<int>(partition.judged->health));
     result["lag"].push_back(lag_of(partition));
     result["rate"].push_back(static_cast<std::uint64_t>(load.operations_per_second + 0.5));
     result["p99_us"].push_back(load.commit_wait_p99.count());
@@ -140,29 +95,28 @@ json columns_of(const cluster_facts& facts, const partition_table& partitions) {
   return result;
 }
 
-json members_of(const cluster_facts& facts, const partition_table& partitions) {
+json members_of(const page_facts& facts, const partition_table& partitions) {
   std::map<node_id, std::size_t> led;
   for (const auto& [id, partition] : partitions)
-    ++led[partition.leader];
+    ++led[partition.judged->leader];
   auto result = to_json(facts.members);
   for (std::size_t i = 0; i < result.size(); ++i) {
     auto id = facts.members.roster.members[i].id;
     result[i]["leads"] = led[id];
-    if (is_missing(facts, id) && result[i]["health"] == "alive")
-      result[i]["health"] = "silent";
+    if (auto judged = std::ranges::find(facts.judged.members, id, &member_diagnosis::node);
+        judged != facts.judged.members.end())
+      result[i]["health"] = to_string(judged->health);
   }
   return result;
 }
 
 /// Returns the state of a partition in words. Each change of this text is an event.
-std::string event_text(const member_names& names, const partition_info* info, const partition_facts& partition) {
-  std::string text = "There is no leader.";
-  if (partition.led != nullptr)
-    text = names(partition.leader).get<std::string>() + " leads in term " + to_string(partition.led->term) + ".";
-  else if (partition.leader)
-    text = "The leader " + names(partition.leader).get<std::string>() + " does not answer.";
-  for (const auto& [node, status] : partition.failures)
-    text += " The replica on " + names(node).get<std::string>() + " has stopped.";
+std::string event_text(const member_names& names, const partition_info* info, const partition_diagnosis& partition) {
+  auto text = partition.leader ? names(partition.leader).get<std::string>() + " leads." : "There is no leader.";
+  if (partition.health == partition_health::stalled)
+    text += " The partition takes no writes.";
+  if (partition.health == partition_health::failed)
+    text += " A replica has stopped.";
   if (info != nullptr && info->state != partition_state::active)
     text += " The partition is " + std::string{to_string(info->state)} + ".";
   if (info != nullptr && info->placement.phase != placement_phase::settled)
@@ -170,143 +124,9 @@ std::string event_text(const member_names& names, const partition_info* info, co
   return text;
 }
 
-// -- warnings ---------------------------------------------------------------------------------------------------------
-
-json warning(std::string text, std::string remedy, std::optional<partition_id> partition = {}) {
-  return {{"text", std::move(text)},
-          {"remedy", std::move(remedy)},
-          {"partition", partition ? json(partition->value()) : json()}};
-}
-
-std::string list_of(const std::vector<partition_id>& ids) {
-  std::string result = ids.size() == 1 ? "Partition " : "Partitions ";
-  for (std::size_t i = 0; i < std::min(ids.size(), listed_max); ++i)
-    result += (i > 0 ? ", " : "") + to_string(ids[i]);
-  return ids.size() > listed_max ? result + " and " + std::to_string(ids.size() - listed_max) + " others" : result;
-}
-
-/// True if a process runs at the address of a dead or suspected member. The member is its former disk then.
-bool has_other_disk(const cluster_facts& facts, node_id member) {
-  auto is_lost =
-    std::ranges::count(facts.members.dead, member) + std::ranges::count(facts.members.suspects, member) > 0;
-  return is_lost && is_missing(facts, member) && std::ranges::count(facts.here.disconnected, member) == 0;
-}
-
-/// `is_stopped`: true if a partition has no leader. An empty folder would be a wrong remedy then.
-void warn_of_members(const cluster_facts& facts, const json& members, bool is_stopped, json& out) {
-  for (const auto& member : members) {
-    auto name = member["name"].get<std::string>();
-    if (member["maintenance"])
-      continue; // it may be down
-    if (has_other_disk(facts, node_id{member["id"].get<std::uint64_t>()}))
-      out.push_back(warning("Member " + name
-                              + " is connected but does not answer: its disk is empty, or it hangs or is overloaded.",
-                            "Keep it running. With an empty disk, it returns by itself when a majority of the voters "
-                            "runs with their disks."));
-    else if (member["health"] == "dead")
-      out.push_back(warning("Member " + name + " is down, or the network to it is.",
-                            "If it runs, check the network and the firewalls to " + member["address"].get<std::string>()
-                              + ". Otherwise start it again"
-                              + (is_stopped ? "." : ". If its disk is lost, start it with an empty folder.")));
-    else if (member["health"] != "alive")
-      out.push_back(warning("Member " + name + " does not answer.",
-                            "Look at its process and at the network. It counts as dead if this continues."));
-  }
-}
-
-/// After the eviction of a dead member, all remaining ones are healthy.
-void warn_of_few_voters(const cluster_facts& facts, json& out) {
-  auto voters = facts.members.roster.in_role(member_role::voter).size();
-  if (voters == 2 || voters < facts.map.replication_factor)
-    out.push_back(
-      warning("The number of voters is only " + std::to_string(voters)
-                + (voters <= 2 ? ", so the next failure stops all writes." : ", below the replication factor."),
-              "Add a node. If the cluster has removed a dead member, start that one again."));
-}
-
-/// A pair of nodes may lose its connection although both answer here.
-void warn_of_links(const cluster_facts& facts, json& out) {
-  member_names names{facts.members.roster};
-  for (const auto& [node, status] : facts.statuses)
-    for (auto peer : status.disconnected)
-      if (auto other = facts.statuses.find(peer);
-          other != facts.statuses.end() && (node < peer || std::ranges::count(other->second.disconnected, node) == 0))
-        out.push_back(warning("There is no connection between " + names(node).get<std::string>() + " and "
-                                + names(peer).get<std::string>() + ", although both run.",
-                              "Check the network and the firewalls between them. Their logs may name the cause."));
-}
-
-/// Names the members that a group without a leader needs.
-void warn_of_leaders(const cluster_facts& facts, const partition_table& partitions, json& out) {
-  std::vector<partition_id> ids;
-  for (const auto& [id, partition] : partitions)
-    if (!partition.leader)
-      ids.push_back(id);
-  if (ids.empty())
-    return;
-  std::set<node_id> stopped;
-  for (auto id : ids)
-    for (const auto& [node, status] : partitions.at(id).failures)
-      stopped.insert(node);
-  std::string silent;
-  for (const auto& member : facts.members.roster.members)
-    if ((is_missing(facts, member.id) && !has_other_disk(facts, member.id)) || stopped.contains(member.id))
-      silent += (silent.empty() ? "" : ", ") + (member.name.empty() ? to_string(member.id) : member.name);
-  out.push_back(
-    warning(list_of(ids) + (ids.size() == 1 ? " accepts" : " accept") + " no writes, because there is no leader.",
-            silent.empty() ? "An election takes a few seconds. If this continues, look at the logs of the "
-                             "nodes. If a majority of the disks is lost, see kommanderctl recover --help."
-                           : "A majority of the replicas must run and reach each other. Start these members again, or "
-                             "repair the network to them: "
-                               + silent + ". If a majority is lost for good, see kommanderctl recover --help.",
-            ids.front()));
-}
-
-void warn_of_replica(const std::string& name, const partition_status& replica, json& out) {
-  auto where = "Partition " + to_string(replica.partition) + " on " + name;
-  if (!replica.failure.empty())
-    out.push_back(warning(where + " has stopped: " + replica.failure,
-                          "If this names no other remedy: correct the cause, and start " + name + " again.",
-                          replica.partition));
-  if (replica.quarantined)
-    out.push_back(warning(where + " may lack acknowledged entries, so it does not vote.",
-                          "Keep the other nodes running: it votes again when it has all entries.", replica.partition));
-  if (replica.load.disk_stalled)
-    out.push_back(warning(where + " waits for a slow disk.", "Look at the disk of " + name + ".", replica.partition));
-  if (replica.load.machine_stalled)
-    out.push_back(warning(where + " waits for its state machine.",
-                          "Look for slow or blocked code in its handler of apply_entries.", replica.partition));
-  for (const auto& peer : replica.peers)
-    if (peer.snapshot == snapshot_progress::snapshot_required)
-      out.push_back(warning("A replica of partition " + to_string(replica.partition)
-                              + " needs a snapshot, which the state machine does not export.",
-                            "Use a full_state_machine, or keyed_state.", replica.partition));
-}
-
-json warnings_of(const cluster_facts& facts, const partition_table& partitions, const json& members) {
-  constexpr std::size_t warnings_max = 50;
-  auto result = json::array();
-  for (const auto& [node, status] : facts.statuses)
-    for (const auto& refusal : status.refusals)
-      if (result.size() < warnings_max)
-        result.push_back(warning(refusal, "Correct this cause first. For TLS, check the certificates of both nodes, "
-                                          "their dates and their authorities."));
-  auto refusals = result.size();
-  warn_of_leaders(facts, partitions, result);
-  warn_of_members(facts, members, result.size() > refusals, result);
-  warn_of_links(facts, result);
-  warn_of_few_voters(facts, result);
-  member_names names{facts.members.roster};
-  for (const auto& [node, status] : facts.statuses)
-    for (const auto& partition : status.partitions)
-      if (result.size() < warnings_max)
-        warn_of_replica(names(node).get<std::string>(), partition, result);
-  return result;
-}
-
 } // namespace
 
-std::pair<cluster_sample, json> describe_cluster(const cluster_facts& facts) {
+std::pair<cluster_sample, json> describe_cluster(const page_facts& facts) {
   auto partitions = gather(facts);
   auto members = members_of(facts, partitions);
   auto operations = json::array();
@@ -314,7 +134,7 @@ std::pair<cluster_sample, json> describe_cluster(const cluster_facts& facts) {
     operations.push_back(to_json(operation));
   json result{{"node", member_names{facts.members.roster}(facts.members.self.id)},
               {"replication_factor", facts.map.replication_factor},
-              {"warnings", warnings_of(facts, partitions, members)},
+              {"findings", to_json(facts.judged.findings, member_names{facts.members.roster})},
               {"members", std::move(members)},
               {"partitions", columns_of(facts, partitions)},
               {"operations", std::move(operations)}};
@@ -367,8 +187,8 @@ std::shared_ptr<const std::string> cluster_watch::latest() {
   return latest_;
 }
 
-cluster_facts cluster_watch::ask_members() const {
-  cluster_facts facts;
+page_facts cluster_watch::ask_members() const {
+  page_facts facts;
   facts.members = node_.ask(get_membership{}, 5s);
   if (!facts.members.roster.version)
     throw problem{503, status::restore_in_progress,
@@ -376,15 +196,12 @@ cluster_facts cluster_watch::ask_members() const {
                   "page of another node"};
   sort_by_name(facts.members.roster);
   facts.map = node_.ask(get_partition_map{}, 5s);
-  auto disconnected = node_.ask(get_status{{system_partition}}, 5s).disconnected; // they would delay the result
+  facts.judged = node_.ask(get_diagnosis{.age_max = interval_small});
   std::vector<node_id> members;
-  for (const auto& member : facts.members.roster.members)
-    if (std::ranges::find(facts.members.dead, member.id) == facts.members.dead.end()
-        && std::ranges::count(disconnected, member.id) == 0)
-      members.push_back(member.id);
-  facts.statuses = node_.ask_all(members, {{}, {}, facts.map.partitions.size() > small_cluster_max}, member_time);
-  if (facts.statuses.size() < facts.members.roster.members.size())
-    facts.here = node_.ask(get_status{}, 5s);
+  for (const auto& member : facts.judged.members)
+    if (member.health == member_health::up)
+      members.push_back(member.node);
+  facts.statuses = node_.ask_all(members, {.brief = true}, member_time);
   return facts;
 }
 
@@ -397,13 +214,13 @@ json cluster_watch::events_of(partition_id id) {
   return result;
 }
 
-void cluster_watch::note_events(const cluster_facts& facts, std::uint64_t milliseconds) {
+void cluster_watch::note_events(const page_facts& facts, std::uint64_t milliseconds) {
   auto partitions = gather(facts);
   member_names names{facts.members.roster};
   std::lock_guard guard{mutex_};
   std::erase_if(events_, [&](const auto& each) { return !partitions.contains(each.first); });
   for (const auto& [id, partition] : partitions) {
-    auto text = event_text(names, facts.map.find(id), partition);
+    auto text = event_text(names, facts.map.find(id), *partition.judged);
     auto& events = events_[id];
     if (events.empty() || events.front().text != text)
       events.insert(events.begin(), {milliseconds, std::move(text)});

@@ -25,15 +25,15 @@ struct cluster_sample {
 };
 
 /// State of the cluster, as its members report it.
-struct cluster_facts {
+struct page_facts {
   membership members;
   partition_map map;
-  std::map<node_id, node_status> statuses; ///< In a large cluster: only leaders and failed replicas.
-  node_status here;                        ///< All partitions of this node, if a member has not answered.
+  diagnosis judged;
+  std::map<node_id, node_status> statuses; ///< Brief ones, for the figures of the load.
 };
 
 /// Returns the newest sample of `facts`, and its description for the page without the history.
-std::pair<cluster_sample, json> describe_cluster(const cluster_facts& facts);
+std::pair<cluster_sample, json> describe_cluster(const page_facts& facts);
 
 /// Change of the leader or the health of a partition.
 struct partition_event {
@@ -61,8 +61,8 @@ private:
   using clock = std::chrono::steady_clock;
 
   void look();
-  void note_events(const cluster_facts& facts, std::uint64_t milliseconds);
-  [[nodiscard]] cluster_facts ask_members() const;
+  void note_events(const page_facts& facts, std::uint64_t milliseconds);
+  [[nodiscard]] page_facts ask_members() const;
 
   const node_access node_;
   const bool administration_;

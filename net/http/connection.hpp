@@ -15,12 +15,19 @@
 
 namespace kommander::net {
 
+/// Maximum times for the parts of a request. A slower client loses its connection.
+struct http_times {
+  std::chrono::milliseconds head{5000};     ///< From the first byte to the end of the headers.
+  std::chrono::milliseconds body{30'000};   ///< For the whole body.
+  std::chrono::milliseconds answer{30'000}; ///< For the client to read one piece of the answer.
+};
+
 class http_connection final : public httplib::Stream {
 public:
   using clock = std::chrono::steady_clock;
 
   /// `socket` must not block; this object closes it. `protection`: null without TLS.
-  http_connection(int socket, channel_ptr protection);
+  http_connection(int socket, channel_ptr protection, http_times times = {});
   ~http_connection() override;
   http_connection(const http_connection&) = delete;
   http_connection& operator=(const http_connection&) = delete;
@@ -94,6 +101,7 @@ private:
 
   const int socket_;
   channel_ptr channel_;
+  const http_times times_;
   channel_bytes in_; ///< Received data, without TLS.
   std::size_t used_ = 0;
   channel_bytes out_; ///< Data for the socket.

@@ -31,6 +31,7 @@ int http_status_of(status code) noexcept {
     case status::stopping: return 503;
     case status::proposal_timeout:
     case status::pending: return 504;
+    case status::disk_full: return 507;
     default: return 500;
   }
 }

@@ -13,6 +13,10 @@ using namespace std::chrono_literals;
 
 constexpr auto replica_time = 2s;
 
+/// Maximum age of the answer to a probe, and maximum wait for a new one. Kubernetes gives a probe one second.
+constexpr auto probe_interval = 500ms;
+constexpr auto probe_time = 600ms;
+
 http_answer with_json(const json& content, int status = 200) {
   return {status, text_of(content)};
 }
@@ -23,31 +27,26 @@ member_names names_of(const http_services& services) {
 
 // -- probes -----------------------------------------------------------------------------------------------------------
 
-http_answer livez(const http_services&, const http_question&) {
+/// Fails only if a restart is the remedy. A node that is slow to answer lives.
+http_answer livez(const http_services& services, const http_question&) {
+  if (auto failure = services.ready.log_failure(services.node); !failure.empty())
+    return {503, "the log refuses all writes until a restart\n", "text/plain"};
   return {200, "ok\n", "text/plain"};
 }
 
-/// Returns why a replica cannot serve; empty: it can.
-std::string obstacle_of(const partition_status& partition) {
-  if (!partition.failure.empty())
-    return "has stopped: " + partition.failure;
-  if (!partition.leader.id && partition.role == raft_role::leader)
-    return "accepts no proposals now: this node transfers its leadership, or has just been elected";
-  if (!partition.leader.id)
-    return "has no leader: a majority of its replicas must run";
-  return partition.restored ? "" : "delivers the entries before the start of this node";
-}
-
 http_answer readyz(const http_services& services, const http_question& question) try {
-  auto partitions = services.ready.look(services.node);
-  std::string lines;
-  auto is_ready = !partitions.empty();
-  for (const auto& [id, obstacle] : partitions) {
-    is_ready = is_ready && obstacle.empty();
-    if (!obstacle.empty() || question.request.has_param("verbose"))
-      lines += (obstacle.empty() ? "[+] partition " : "[-] partition ") + to_string(id) + " "
-               + (obstacle.empty() ? "ok" : obstacle) + "\n";
-  }
+  auto asks_stop = question.request.has_param("can_stop");
+  auto found = services.ready.look(services.node, asks_stop);
+  std::string lines = found->obstacle.empty() ? "" : "[-] " + found->obstacle + "\n";
+  auto is_verbose = question.request.has_param("verbose");
+  for (const auto& x : found->partitions)
+    if (!x.obstacle.empty() || is_verbose)
+      lines += (x.obstacle.empty() ? "[+] partition " : "[-] partition ") + to_string(x.partition) + " "
+               + (x.obstacle.empty() ? "ok" : x.obstacle) + "\n";
+  auto is_needed = asks_stop && !found->without.safe;
+  if (is_needed)
+    lines += "[-] without this node, " + found->without.reason + "\n";
+  auto is_ready = found->is_ready() && !is_needed;
   return {is_ready ? 200 : 503, lines + (is_ready ? "ready\n" : "not ready\n"), "text/plain"};
 } catch (const problem& why) {
   return {503, "[-] " + why.reason + "\nnot ready\n", "text/plain"};
@@ -99,7 +98,9 @@ http_answer show_partition(const http_services& services, const http_question& q
   auto map = services.node.ask(get_partition_map{});
   const auto* info = map.find(id);
   if (id && info == nullptr)
-    throw problem{404, status::unknown_partition, "there is no partition " + to_string(id)};
+    throw problem{404, status::unknown_partition,
+                  map.was_removed(id) ? "partition " + to_string(id) + " was removed"
+                                      : "there is no partition " + to_string(id)};
   sort_by_name(map.roster);
   member_names names{map.roster};
   std::vector<node_id> hosts;
@@ -134,6 +135,14 @@ http_answer show_settings(const http_services& services, const http_question&) {
   for (const auto& [name, value] : services.node.ask(get_settings{}).settings)
     result[name] = value.size() >= 2 && value.starts_with('"') ? value.substr(1, value.size() - 2) : value;
   return with_json(result);
+}
+
+http_answer show_diagnosis(const http_services& services, const http_question& question) {
+  auto names = names_of(services);
+  get_diagnosis what;
+  for (std::size_t i = 0; i < std::min(question.request.get_param_value_count("without"), members_max + 1); ++i)
+    what.without.push_back(names.find(question.request.get_param_value("without", i)));
+  return with_json(to_json(services.node.ask(std::move(what), 2 * answer_time), names));
 }
 
 http_answer show_cluster(const http_services& services, const http_question&) {
@@ -212,6 +221,7 @@ constexpr http_route reading_table[] = {
   {"GET", "/readyz", http_right::none, "", readyz},
   {"GET", "/metrics", http_right::reading, "", metrics},
   {"GET", "/v1/cluster", http_right::reading, "", show_cluster},
+  {"GET", "/v1/diagnosis", http_right::reading, "", show_diagnosis},
   {"GET", "/v1/status", http_right::reading, "", show_status},
   {"GET", "/v1/members", http_right::reading, "", show_members},
   {"GET", "/v1/partitions", http_right::reading, "", show_partitions},
@@ -228,19 +238,34 @@ constexpr http_route reading_table[] = {
 
 } // namespace
 
-std::map<partition_id, std::string> readiness::look(const node_access& node) {
-  std::lock_guard guard{mutex_};
-  auto now = std::chrono::steady_clock::now();
-  if (now < next_look_)
-    return known_;
-  known_.clear();
-  for (const auto& partition : node.ask(get_status{}, 5s).partitions)
-    known_.emplace(partition.partition, obstacle_of(partition));
-  if (known_.empty())
-    known_.emplace(system_partition,
-                   "has not started: this node waits for the other first members, which its log names");
-  next_look_ = now + 500ms;
-  return known_;
+std::shared_ptr<const diagnosis> readiness::look(const node_access& node, bool asks_stop) {
+  auto& known = asks_stop ? with_stop_ : plain_;
+  std::lock_guard guard{known.mutex};
+  auto now = clock::now();
+  if (now < known.next_look)
+    return known.found;
+  get_diagnosis question;
+  if (asks_stop)
+    question.without = {node.ask(get_membership{}).self.id};
+  else if (auto fresh = call(node.handle(), get_diagnosis{.age_max = probe_interval}, probe_time))
+    return known.keep(*std::move(fresh));
+  question.age_max = 2 * answer_time; // a silent member must not make the probes of the others time out
+  return known.keep(node.ask(question, 2 * answer_time));
+}
+
+std::shared_ptr<const diagnosis> readiness::answer::keep(diagnosis latest) {
+  next_look = clock::now() + probe_interval;
+  return found = std::make_shared<const diagnosis>(std::move(latest));
+}
+
+std::string readiness::log_failure(const node_access& node) {
+  std::lock_guard guard{liveness_mutex_};
+  if (clock::now() < next_liveness_ || !log_failure_.empty())
+    return log_failure_;
+  if (auto status = call(node.handle(), get_status{{system_partition}}, probe_time))
+    log_failure_ = status->log_failure;
+  next_liveness_ = clock::now() + probe_interval;
+  return log_failure_;
 }
 
 std::span<const http_route> reading_routes() {

@@ -17,24 +17,37 @@
 
 namespace kommander::net {
 
-/// Answer to the readiness probe, which needs no token and must therefore cost little.
+/// Answers to the probes, which need no token and must therefore cost little.
 class readiness {
 public:
-  /// Returns the reasons why partitions on this node cannot serve, by partition; empty: they can. At most half a second
-  /// old. Throws `problem`.
-  std::map<partition_id, std::string> look(const node_access& node);
+  /// Returns a recent diagnosis. With `asks_stop`, it tells whether this node can stop. Throws `problem`.
+  std::shared_ptr<const diagnosis> look(const node_access& node, bool asks_stop);
+
+  /// Returns `node_status::log_failure`. Throws `problem` if the node has ended.
+  std::string log_failure(const node_access& node);
 
 private:
-  std::mutex mutex_; ///< Protects the fields below, and is locked while the node is asked.
-  std::map<partition_id, std::string> known_;
-  std::chrono::steady_clock::time_point next_look_{};
+  using clock = std::chrono::steady_clock;
+
+  struct answer {
+    std::mutex mutex; ///< Protects the fields below, and is locked while the node is asked.
+    std::shared_ptr<const diagnosis> found;
+    clock::time_point next_look{};
+
+    std::shared_ptr<const diagnosis> keep(diagnosis latest);
+  };
+
+  answer plain_, with_stop_;
+  std::mutex liveness_mutex_; ///< Protects the fields below.
+  std::string log_failure_;
+  clock::time_point next_liveness_{};
 };
 
 struct http_services {
   const node_access& node;
   readiness& ready;
   cluster_watch& watch;
-  copy_count& copies;
+  port_copies& copies;
   const raft_config& config;
 };
 

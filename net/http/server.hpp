@@ -66,7 +66,7 @@ private:
   const std::size_t body_bytes_max_;
   readiness ready_;
   cluster_watch watch_;
-  copy_count copies_{0};
+  port_copies copies_;
   event_streams events_;
   std::unique_ptr<http_engine> engine_;
   std::list<connection_thread> threads_; ///< Only for the thread that accepts.

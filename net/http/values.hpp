@@ -46,6 +46,8 @@ json to_json(const leader_preference& from, const member_names& names); ///< Nul
 json to_json(const partition_info& from, const member_names& names);
 json to_json(const operation_info& from);
 json to_json(const membership& from);
+json to_json(const std::vector<finding>& from, const member_names& names);
+json to_json(const diagnosis& from, const member_names& names);
 
 /// Adds `<name>` with the content as text, or `<name>_base64` if it is not valid UTF-8.
 void add_payload(json& to, const std::string& name, const bytes& content);

@@ -104,10 +104,10 @@ private:
   time_point down_since_{};  ///< Time of the start, or of the loss of the last connection.
   time_point next_problem_log_{};
   time_point next_refusal_log_{};
-  std::set<std::string> told_refusals_;       ///< Reasons in the log since the last change of `next_refusal_log_`.
-  std::size_t dials_ = 0;                     ///< Number of attempts. Selects one of the host name's addresses.
-  std::vector<std::uint64_t> shown_news_;     ///< `news_of` the own card that the peer has.
-  link_status counters_;                      ///< Only its counters and its refusal are used.
+  std::set<std::string> told_refusals_;   ///< Reasons in the log since the last change of `next_refusal_log_`.
+  std::size_t dials_ = 0;                 ///< Number of attempts. Selects one of the host name's addresses.
+  std::vector<std::uint64_t> shown_news_; ///< `news_of` the own card that the peer has.
+  link_status counters_;                  ///< Only its counters and its refusal are used.
 };
 
 } // namespace kommander::net

@@ -67,6 +67,11 @@ public:
 
   /// Describes the protection for the log, for example "TLS 1.3 with certificates of both sides".
   [[nodiscard]] virtual std::string describe() const = 0;
+
+  /// Returns the begin and the end of the own certificate's life, in seconds from now. Both 0: there is none.
+  [[nodiscard]] virtual std::pair<std::int64_t, std::int64_t> own_life() const {
+    return {};
+  }
 };
 
 using channel_factory_ptr = std::shared_ptr<const channel_factory>;

@@ -37,6 +37,10 @@ public:
     return outer_ ? outer_->describe() + ", and a shared secret" : "a shared secret: signed, but not encrypted";
   }
 
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_life() const override {
+    return outer_ ? outer_->own_life() : channel_factory::own_life();
+  }
+
 private:
   secret_settings_ptr settings_;
   std::string where_;

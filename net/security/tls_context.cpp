@@ -101,6 +101,18 @@ bool tls_context::has_certificate() const noexcept {
   return SSL_CTX_get0_certificate(context_.get()) != nullptr;
 }
 
+std::pair<std::int64_t, std::int64_t> tls_context::own_life() const {
+  const auto* own = SSL_CTX_get0_certificate(context_.get());
+  if (own == nullptr)
+    return {};
+  auto from_now = [](const ASN1_TIME* time) {
+    int days = 0, seconds = 0;
+    ASN1_TIME_diff(&days, &seconds, nullptr, time);
+    return std::int64_t{days} * 24 * 3600 + seconds;
+  };
+  return {from_now(X509_get0_notBefore(own)), from_now(X509_get0_notAfter(own))};
+}
+
 std::string tls_context::warning() const {
   const auto* own = SSL_CTX_get0_certificate(context_.get());
   if (own == nullptr)

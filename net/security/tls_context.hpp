@@ -55,6 +55,9 @@ public:
   /// Returns a text if the own certificate expires soon or is invalid, otherwise an empty one.
   [[nodiscard]] std::string warning() const;
 
+  /// As in `channel_factory`.
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_life() const;
+
 private:
   tls_context() = default;
 

@@ -34,6 +34,10 @@ public:
 
   [[nodiscard]] std::string describe() const override;
 
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> own_life() const override {
+    return current()->own_life();
+  }
+
   /// Reloads the files for new channels. After an error, the previous certificates stay in use. Blocks to read the
   /// files. May be called by any thread.
   result<done> reload() const;

@@ -476,10 +476,11 @@ CAF_TEST(a manifest with a right digest and wrong content is refused) {
   using json = nlohmann::ordered_json;
   crafted_backup backup{true};
   const auto good = json::parse(load(backup.manifest))["backup"];
-  const json wrong_values[] = {nullptr, true, -1, 1.5, UINT64_MAX, "x", "../backup/partition-0.log", "/dev/zero",
-                               json::array(), json::array({1}), json::object()};
-  for (const auto* field : {"", "/format", "/time_ms", "/files", "/files/0", "/files/0/file", "/files/0/bytes",
-                            "/files/0/xxh3"})
+  const json wrong_values[] = {
+    nullptr,          true,          -1, 1.5, UINT64_MAX, "x", "../backup/partition-0.log", "/dev/zero", json::array(),
+    json::array({1}), json::object()};
+  for (const auto* field :
+       {"", "/format", "/time_ms", "/files", "/files/0", "/files/0/file", "/files/0/bytes", "/files/0/xxh3"})
     for (const auto& value : wrong_values) {
       auto changed = good;
       changed[json::json_pointer{field}] = value;

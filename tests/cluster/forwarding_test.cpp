@@ -488,6 +488,7 @@ CAF_TEST(an answer has the same limit at each node) {
   add(1);
   for (auto number : x.up())
     CAF_CHECK(fails_with(x.call(number, query{p, bytes{"a"}}), status::payload_too_large, "5242881 bytes"));
+  CAF_CHECK(x.call(x.follower(), query{p, bytes{"other"}}).ok());
 }
 
 CAF_TEST(a decision finds its key from a node that has missed a split) {

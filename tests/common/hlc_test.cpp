@@ -1,7 +1,7 @@
 /// Hybrid logical clocks.
 #define CAF_SUITE hlc
 
-#include "kommander/hlc.hpp"
+#include "kommander/types.hpp"
 
 #include <caf/test/unit_test.hpp>
 

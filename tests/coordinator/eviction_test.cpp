@@ -202,6 +202,17 @@ CAF_TEST(a dead voter stays while too few would remain and goes when a new node 
   CAF_CHECK_EQUAL(x.run(grace + seconds{1}, seconds{1}), "evict 5, remove 5"); // a learner does not count
 }
 
+CAF_TEST(other dead voters do not count for the minimum) {
+  stage x{1, 6, {.self = {}, .voters_min = 5}};
+  x.lead();
+  x.grant_all();
+  x.believe(5, liveness::dead);
+  x.believe(6, liveness::dead);
+  CAF_CHECK_EQUAL(x.run(2 * grace, seconds{1}), "");
+  x.believe(6, liveness::alive);
+  CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "evict 5, remove 5");
+}
+
 CAF_TEST(a new leader restarts the grace of all members) {
   auto x = five();
   x.believe(3, liveness::dead);

@@ -322,6 +322,10 @@ void model_cluster::write_arrives(write_id id, partition_id where, std::uint32_t
     ++report_.counts["writes refused"];
     return;
   }
+  // An unrouted split moves data without their keys. Only a session could then refuse a second copy of a write.
+  auto has_moved = [id](const auto& x) { return !x.second->routed() && x.second->content().contains(id); };
+  if (std::ranges::any_of(partitions_, has_moved))
+    return;
   model_entry entry;
   entry.write = id;
   entry.key_hash = key_hash;

@@ -83,7 +83,7 @@ void with_known_cluster(const cluster_options& options, Test test) {
 CAF_TEST(one address shows the whole cluster in tables and in JSON) {
   with_known_cluster(patient_options(4), [](cluster& servers, client&) {
     auto status = output_of(servers, {"status"});
-    CAF_CHECK(has(status, "3 of 3 members up, 5 of 5 partitions have a leader."));
+    CAF_CHECK(has(status, "3 of 3 members up, 5 of 5 partitions take writes."));
     for (std::string name : {"n1", "n2", "n3"})
       CAF_CHECK(has(status, "\n" + name + "  "));
     CAF_CHECK(!has(status, "!"));
@@ -95,7 +95,7 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK_EQUAL(json_at(json, "$.members[1].name"), "n2");
     CAF_CHECK_EQUAL(json_at(json, "$.members[2].state"), "up");
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[4].partition"), "4");
-    CAF_CHECK_EQUAL(json_at(json, "$.warnings"), "[]");
+    CAF_CHECK_EQUAL(json_at(json, "$.findings"), "[]");
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"partitions", "9", "--json"}, refused), "$.error"), "refused");
     CAF_CHECK(has(json_at(output_of(servers, {"stats", "--json"}, wrong_usage), "$.reason"), "no command"));
     CAF_CHECK_EQUAL(json_at(output_of(servers, {"members", "--json"}), "$.members[0].name"), "n1");
@@ -103,6 +103,9 @@ CAF_TEST(one address shows the whole cluster in tables and in JSON) {
     CAF_CHECK(has(output_of(servers, {"partitions", "9"}, refused), "no partition 9"));
     CAF_CHECK(has(output_of(servers, {"settings", "n2"}), "node_name"));
     CAF_CHECK(has(output_of(servers, {"metrics", "n3"}), "# TYPE kommander_proposals_total counter"));
+    CAF_CHECK(has(output_of(servers, {"health"}), "All partitions take writes."));
+    CAF_CHECK(has(output_of(servers, {"can-stop", "--wait", "n2"}), "n2 can be stopped"));
+    CAF_CHECK_EQUAL(json_at(output_of(servers, {"can-stop", "n2", "n3", "--json"}, refused), "$.can_stop"), "0");
     CAF_CHECK(has(output_of(servers, {"top"}), "Busiest partitions"));
     CAF_CHECK(has(output_of(servers, {"settings", "n9"}, refused), "The members are: "));
   });
@@ -177,6 +180,7 @@ CAF_TEST(a node in maintenance leads nothing until its end and preferences are l
     servers.kill(2);
     CAF_CHECK(has(output_of(servers, {"maintenance", "on", "n2"}), "Do not stop n2 yet: partitions 0 to 2"));
     CAF_CHECK(has(output_of(servers, {"drain", "n2"}), "Do not stop n2 yet"));
+    CAF_CHECK(has(output_of(servers, {"can-stop", "n2"}, refused), "n3 is down"));
   });
 }
 
@@ -247,7 +251,9 @@ CAF_TEST(status goes on with another node and names partitions without a majorit
     CAF_CHECK(has(status, "kommanderctl recover"));
     CAF_CHECK(width_of(status) <= 80);
     auto json = output_of(servers, {"status", "--json"}, done, all);
-    CAF_CHECK_EQUAL(json_at(json, "$.warnings[0].severe"), "1");
+    CAF_CHECK_EQUAL(json_at(json, "$.findings[0].code"), "no_majority");
+    CAF_CHECK_EQUAL(json_at(json, "$.findings[0].severity"), "critical");
+    CAF_CHECK(has(output_of(servers, {"health"}, refused, all), "No writes in partitions 0 to 2."));
     CAF_CHECK_EQUAL(json_at(json, "$.partitions[0].state"), "no majority");
     // n3 appends the entry, but a majority is missing, so the outcome stays unknown.
     output_of(servers, {"propose", "1", "Said", "hello", "--timeout", "1"}, outcome_unknown, all);

@@ -170,9 +170,9 @@ CAF_TEST(the command line selects the discovery) {
     more.insert(more.begin(), base.begin(), base.end());
     return more;
   };
-  CAF_CHECK(accepted(base).discovery == server::finding::none);
+  CAF_CHECK(accepted(base).discovery == server::discovery_kind::none);
   auto x = accepted(plus({"--discovery", "dns", "--discovery-name", "nodes.example", "--raft-port", "4001"}));
-  CAF_CHECK(x.discovery == server::finding::dns);
+  CAF_CHECK(x.discovery == server::discovery_kind::dns);
   CAF_CHECK_EQUAL(x.dns.name, "nodes.example");
   CAF_CHECK_EQUAL(x.dns.port, 4001u);
   CAF_CHECK(x.dns.refresh == dns_options{}.refresh);
@@ -183,7 +183,7 @@ CAF_TEST(the command line selects the discovery) {
   auto z =
     accepted(plus({"--discovery", "multicast", "--initial-cluster", three, "--raft-nodename", "n1", "--discovery-port",
                    "5000", "--discovery-group", "239.1.1.1", "--discovery-interface", "lo"}));
-  CAF_CHECK(z.discovery == server::finding::multicast);
+  CAF_CHECK(z.discovery == server::discovery_kind::multicast);
   CAF_CHECK_EQUAL(z.multicast.port, 5000u);
   CAF_CHECK_EQUAL(z.multicast.group, "239.1.1.1");
   CAF_CHECK_EQUAL(z.multicast.interface, "lo");
@@ -268,7 +268,7 @@ CAF_TEST(bad settings and unknown options are refused) {
   refused({"--wal-adapter", "memory", "--disk-stall-timeout", "30s"}, {"--disk-stall-timeout", "30s", "milliseconds"});
   refused({"--wal-adapter", "memory", "--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
   refused({"--wal-adapter", "memory", "--initial-cluster-partitions", "0"},
-          {"--initial-cluster-partitions", "0", "1 to 100000"});
+          {"--initial-cluster-partitions", "0", "1 to 65536"});
   refused({"--wal-adapter", "memory", "--initial-cluster-partitions", "-1"}, {"--initial-cluster-partitions", "-1"});
   refused({"--wal-adapter", "memory", "--replication-factor", "65"}, {"--replication-factor", "65", "0 to 64"});
   refused({"--wal-adapter", "memory", "--zone", std::string(65, 'z')}, {"zone", "0 to 64 bytes"});

@@ -52,7 +52,7 @@ CAF_TEST(each node shows and changes the whole cluster) {
   for (std::size_t i = 0; i < 3; ++i) {
     auto sees_all = [&] {
       auto seen = get_from(i, "/v1/cluster").content;
-      return seen.is_object() && seen["warnings"].empty() && seen["members"].size() == 3
+      return seen.is_object() && seen["findings"].empty() && seen["members"].size() == 3
              && seen["partitions"]["leader"].size() == 7;
     };
     CAF_CHECK(test::eventually(sees_all));
@@ -84,6 +84,21 @@ CAF_TEST(any node drains another one) {
   CAF_CHECK_EQUAL(post_to(0, "/v1/members/n9/drain", json::object()).status, 404);
 }
 
+CAF_TEST(with a dead member the others are ready but cannot stop) {
+  CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz?can_stop").status == 200; }));
+  CAF_CHECK(get_from(0, "/v1/diagnosis?without=n2&without=n3").content["without"]["can_stop"] == false);
+  CAF_CHECK_EQUAL(get_from(0, "/v1/diagnosis?without=n9").status, 404);
+  nodes[2]->stop_now();
+  CAF_CHECK(
+    test::eventually([&] { return get_from(0, "/readyz?can_stop").text.find("n3 is down") != std::string::npos; }));
+  CAF_CHECK_EQUAL(get_from(0, "/readyz?can_stop").status, 503);
+  CAF_CHECK(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
+  CAF_CHECK(test::eventually([&] {
+    auto found = get_from(1, "/v1/diagnosis").content;
+    return found["takes_writes"] == true && found["findings"][0]["code"] == "member_down";
+  }));
+}
+
 CAF_TEST(without a majority a node is not ready and says why) {
   CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
   nodes[1]->stop_now();
@@ -97,10 +112,10 @@ CAF_TEST(without a majority a node is not ready and says why) {
   json seen;
   CAF_CHECK(test::eventually([&] {
     seen = get_from(0, "/v1/cluster").content;
-    return seen.is_object() && seen["warnings"].size() == 3 && seen["partitions"]["health"][1] == 5;
+    return seen.is_object() && seen["findings"].size() == 3 && seen["partitions"]["health"][1] == 7;
   }));
-  CAF_MESSAGE(seen["warnings"].dump(2));
-  CAF_CHECK(seen["warnings"][0]["remedy"].get<std::string>().find("n2, n3") != std::string::npos);
+  CAF_MESSAGE(seen["findings"].dump(2));
+  CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);
   CAF_CHECK(get_from(0, "/v1/partitions/1").content["events"][0]["text"] == "There is no leader.");
   auto refused = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"timeout_ms", 300}});
   CAF_MESSAGE(refused.text);

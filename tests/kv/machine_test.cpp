@@ -246,6 +246,22 @@ CAF_TEST(changes come in order and those of a transaction together) {
   CAF_CHECK_EQUAL(story, "1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 ");
 }
 
+CAF_TEST(a page ends at its number of items or after a mebibyte and the next one continues) {
+  machine_fixture x;
+  std::uint64_t time = 0;
+  for (const auto* key : {"big/1", "big/2", "big/3"})
+    x.apply(++time, kv::transaction{}.put(key, std::string(600'000, 'x')));
+  auto scan = [&](const std::string& after, std::uint64_t limit) {
+    return x.ask_store({kv::topic::range, "big/", after, {}, limit, {}}).items;
+  };
+  CAF_CHECK_EQUAL(scan({}, 1).size(), 1u);
+  auto page = scan({}, 1000);
+  CAF_REQUIRE_EQUAL(page.size(), 2u);
+  auto rest = scan(page.back().key, 1000);
+  CAF_REQUIRE_EQUAL(rest.size(), 1u);
+  CAF_CHECK_EQUAL(rest[0].key, "big/3");
+}
+
 CAF_TEST(forgotten changes are reported and an idle folder loses none) {
   machine_fixture x;
   x.apply(1, kv::transaction{}.put("idle/1", "x"));

@@ -150,7 +150,8 @@ CAF_TEST(a large message is not repeated until it has arrived) {
   snapshot_chunk part;
   part.session = 1;
   part.data = bytes{std::string(100'000, 'x')};
-  for (const auto& large : {make_append(1, std::string(100'000, 'x')), raft_message{partition_id{1}, node_1, node_2, {}, part}}) {
+  for (const auto& large :
+       {make_append(1, std::string(100'000, 'x')), raft_message{partition_id{1}, node_1, node_2, {}, part}}) {
     outbox box{{}};
     auto is_taken = [&] {
       auto before = box.dropped();

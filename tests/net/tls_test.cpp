@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include <algorithm>
+#include <deque>
 
 #include "tests/net/tls_fixture.hpp"
 
@@ -188,6 +189,27 @@ CAF_TEST(a chain through an authority between is followed) {
   write_text(settings.certificate_file, own.certificate_text() + middle.certificate_text());
   auto together = pair(*load(dialing, settings), *to);
   CAF_CHECK(together.open());
+}
+
+CAF_TEST(a chain of more than eight authorities between is refused) {
+  auto to = load(accepting, settings_of(accepting, "accepting"));
+  for (auto steps : {9, 8}) {
+    certificate_request between;
+    between.authority = true;
+    between.names.clear();
+    std::deque<decltype(issue(between, &authority))> chain;
+    std::string text;
+    for (auto i = 0; i < steps; ++i) {
+      between.subject = "between " + std::to_string(i);
+      chain.push_back(issue(between, chain.empty() ? &authority : &chain.back()));
+      text = chain.back().certificate_text() + text;
+    }
+    dialing.signed_by = &chain.back();
+    auto own = issue_for(dialing);
+    auto settings = settings_of(dialing, "dialing", own);
+    write_text(settings.certificate_file, own.certificate_text() + text);
+    CAF_CHECK_EQUAL(pair(*load(dialing, settings), *to).open(), steps == 8);
+  }
 }
 
 CAF_TEST(a server with a certificate for another address is refused) {

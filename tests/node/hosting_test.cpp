@@ -256,6 +256,21 @@ CAF_TEST(a partition that was removed while the node was down is dropped after t
   CAF_CHECK(core.find(p3) == nullptr);
 }
 
+CAF_TEST(a partition that the map has forgotten is dropped with its record) {
+  for (auto is_forgotten : {false, true}) {
+    node x;
+    x.start();
+    x.follow(make_map(1, {active(p1), placed(p2, here), active(p3)}));
+    x.follow(make_map(2, {active(p1), placed(p2, elsewhere, 2), active(p3)}));
+    auto later = std::make_shared<partition_map>(*make_map(99, {active(p3)}));
+    later->next_id = is_forgotten ? p3 + 1 : p1; // a map that does not know the ids removes nothing
+    x.follow(later);
+    CAF_CHECK_EQUAL(x.runs.contains(p1), !is_forgotten);
+    CAF_CHECK_EQUAL(x.logs.contains(p1), !is_forgotten);
+    CAF_CHECK_EQUAL(x.disk.partitions.size(), is_forgotten ? 1u : 3u);
+  }
+}
+
 CAF_TEST(no partition starts without a stored record) {
   hosting_core core{{map_version{1}, {{p1, {active(p1)}}}}};
   core.follow(make_map(2, {active(p1), active(p2, 2)}));

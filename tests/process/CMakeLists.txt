@@ -19,7 +19,7 @@ kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LIN
 kommander_tests(process_links SOURCES links_test.cpp harness/child.cpp harness/network.cpp harness/port.cpp
                 LINK kommander_flags REAL_TIME)
 kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test.cpp pause_test.cpp crash_test.cpp
-                linearizability_test.cpp trouble_test.cpp members_test.cpp disks_test.cpp split_test.cpp
+                linearizability_test.cpp trouble_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 refusals_test.cpp recover_test.cpp backup_test.cpp page_test.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/net/certificates.cpp" placement_test.cpp discovery_test.cpp
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL)

@@ -95,6 +95,8 @@ private:
     for (const auto& x : before_.partitions) {
       const auto* y = next.find(x.id);
       auto name = "partition " + to_string(x.id);
+      if (y == nullptr && x.state == partition_state::removed && next.was_removed(x.id))
+        continue;
       if (y == nullptr)
         return name + " is missing";
       if (x.state == partition_state::removed && *y != x)
@@ -106,6 +108,9 @@ private:
       if (y->current < x.current || (has_changed && y->current == x.current))
         return name + " has changed within a generation";
     }
+    for (const auto& x : next.partitions)
+      if (x.state != partition_state::removed && before_.was_removed(x.id))
+        return "partition " + to_string(x.id) + " was removed, and exists again";
     for (const auto& x : next.partitions)
       if (auto voters = before_.roster.in_role(member_role::voter);
           before_.find(x.id) == nullptr

@@ -138,7 +138,7 @@ CAF_TEST(there are at most 65536 partitions) {
   map_story log{65'535};
   CAF_CHECK_EQUAL(log.word(map_create{}), "changed");
   CAF_CHECK_EQUAL(log.word(map_create{}), "errored");
-  CAF_CHECK_EQUAL(log.last.reason, "there are already 65536 partitions, the maximum");
+  CAF_CHECK_EQUAL(log.last.reason, "there are already 65536 partitions, the maximum: merge or remove some of them");
   CAF_CHECK_EQUAL(log.word(split_of(1)), "errored");
   CAF_CHECK_EQUAL(log.word(map_create{id(65'536), false, {}}), "success"); // exists
   log.finish(log.remove(65'536));

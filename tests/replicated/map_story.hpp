@@ -72,6 +72,17 @@ public:
     return commit(x).operation;
   }
 
+  /// Creates and removes partitions, until the map has forgotten those that were removed before.
+  void forget_removed() {
+    map_begin x;
+    x.kind = operation_kind::remove;
+    x.force = true;
+    for (std::size_t i = 0; i < map_state::ended_operations_max / 2; ++i) {
+      x.source = create(0).partition;
+      commit(x);
+    }
+  }
+
   map_outcome advance(operation_id id, phase from, phase to, std::string reason = {}) {
     return commit(map_advance{id, from, to, std::move(reason)});
   }

@@ -26,7 +26,8 @@ std::string checker::sends(const raft_message& message) const {
     pre_vote = request->pre_vote;
   if (const auto* reply = std::get_if<vote_reply>(&message.body)) {
     pre_vote = reply->pre_vote;
-    if (!pre_vote && reply->granted && disk->state != hard_state{message.term, message.to, false, disk->state.unconfirmed})
+    if (!pre_vote && reply->granted
+        && disk->state != hard_state{message.term, message.to, false, disk->state.unconfirmed})
       return "a vote for " + to_string(message.to) + " leaves before it is durable";
   }
   if (!pre_vote && disk->state.current_term < message.term)

@@ -178,7 +178,7 @@ private:
     unsigned starts = 0;
     time_point now{};
     scripts::disk disk;
-    scripts::disk copy; ///< See `copy_disk`.
+    scripts::disk copy;              ///< See `copy_disk`.
     std::unique_ptr<raft_core> core; ///< Null if the node is down.
     std::deque<pending_write> writes;
     std::deque<log_index> applies;

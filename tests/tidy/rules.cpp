@@ -52,8 +52,8 @@ std::string zone_of(const std::string& path) {
 bool may_include(const std::string& from, const std::string& to) {
   using folders = std::set<std::string>;
   static const folders below_partition{"common", "raft", "replicated", "swim", "wal_scheduler", "peers"};
-  static const folders below_node{"common",    "raft",        "replicated",    "swim",  "peers",
-                                  "partition", "coordinator", "wal_scheduler", "client"};
+  static const folders below_node{"common",    "raft",        "replicated",    "swim",   "peers",
+                                  "partition", "coordinator", "wal_scheduler", "client", "diagnosis"};
   static const std::map<std::string, folders> allowed{
     {"include", {}},
     {"common", {}},
@@ -65,6 +65,7 @@ bool may_include(const std::string& from, const std::string& to) {
     {"peers", {"common", "raft", "replicated"}},
     {"partition", below_partition},
     {"coordinator", {"common", "raft", "replicated", "swim", "wal_scheduler", "peers", "partition"}},
+    {"diagnosis", {"common", "replicated"}},
     {"node", below_node},
     {"backup", {"common", "raft", "replicated", "coordinator", "node"}},
     {"client", {"common"}},
@@ -158,7 +159,7 @@ source_tree read_sources(const std::string& root) {
       auto path = fs::relative(x.path(), root).string();
       if (x.is_regular_file()
           && (is_cpp(path) || path.ends_with(".sh") || path.ends_with(".cmake") || path.ends_with("CMakeLists.txt")
-              || path == ".ci/run" || path.ends_with(".md")))
+              || path == ".ci/run" || path.ends_with(".md") || path.ends_with(".story")))
         result.emplace(path, read_file(x.path()));
     }
   result.emplace("README.md", read_file(fs::path{root} / "README.md"));

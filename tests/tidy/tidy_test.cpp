@@ -1,4 +1,5 @@
 /// The project keeps its own rules of structure; and each rule is seen to catch what breaks it.
+#include "tests/tidy/limits.hpp"
 #include "tests/tidy/rules.hpp"
 #include "tests/tidy/scan.hpp"
 
@@ -108,6 +109,11 @@ CAF_TEST(the reference has all settings) {
   }
 }
 
+CAF_TEST(each limit has a row and a test) {
+  expect_none(check_tests_of_limits(project()));
+  expect_none(check_settings_of_limits(project()));
+}
+
 CAF_TEST(public headers are few and every header says what it is for) {
   expect_none(check_headers(project()));
 }
@@ -143,6 +149,18 @@ CAF_TEST(a sentence without a subject and a missing setting are found) {
   auto& config = tree.at("include/kommander/config.hpp");
   config.insert(config.find("  std::uint16_t port"), "  int new_setting = 0;\n");
   expect_one(check_settings(tree), "new_setting");
+}
+
+CAF_TEST(a limit without its test or with another default is found) {
+  auto tree = project();
+  auto& page = tree.at("include/reference/limits.md");
+  const auto complete = page;
+  page = complete + "| a limit | 1 | a refusal | a remedy | `tidy: no such test` |\n";
+  expect_one(check_tests_of_limits(tree), "no such test");
+  page = complete + "| a limit | 1 | a refusal | a remedy | none |\n";
+  expect_one(check_tests_of_limits(tree), "no test for a limit");
+  page.insert(page.find("`payload_bytes_max` = ") + 22, "1");
+  expect_one(check_settings_of_limits(tree), "payload_bytes_max");
 }
 
 CAF_TEST(an include of a folder that must not be known is found) {

@@ -232,7 +232,9 @@ CAF_TEST(the hard state records an incomplete log and other flags are malformed)
     hard_state found;
     auto verdict = record::decode(with_body(body), home, found);
     CAF_CHECK(verdict == (flags < 4 ? record::verdict::good : record::verdict::malformed));
-    CAF_CHECK(found == (flags < 4 ? hard_state{raft_term{1000}, node_id{7}, (flags & 1) != 0, (flags & 2) != 0} : hard_state{}));
+    CAF_CHECK(
+      found
+      == (flags < 4 ? hard_state{raft_term{1000}, node_id{7}, (flags & 1) != 0, (flags & 2) != 0} : hard_state{}));
   }
   auto incomplete = encoded([](auto& out) {
     record::encode(out, home, hard_state{raft_term{1000}, node_id{7}, true});

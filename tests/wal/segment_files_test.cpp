@@ -272,9 +272,9 @@ CAF_TEST(a missing or foreign file is reported) {
       write(*log, append(1, i, i, 1, 2000));
   }
   auto files = image_of(path);
-  CAF_REQUIRE_EQUAL(files.size(), 6u); // four segments, the mark and the lock
+  CAF_REQUIRE_EQUAL(files.size(), 7u); // four segments, two marks and the lock
   for (const auto& [name, content] : files) {
-    if (name == "LOCK" || name == "segment-4.log") // nothing refers to the newest segment
+    if (name == "LOCK" || name == "end-mark" || name == "segment-4.log") // `wal_lost_end` has the last two
       continue;
     auto changed = files;
     changed.erase(name);

@@ -85,11 +85,10 @@ void encode(std::string& out, partition_id partition, const entry& x) {
 }
 
 void encode(std::string& out, partition_id partition, const hard_state& x) {
-  encode_record(out, tag::hard_state, partition,
-                [&](byte_writer& writer) {
-                  writer(x.current_term, x.voted_for);
-                  writer.flags(x.incomplete, x.unconfirmed);
-                });
+  encode_record(out, tag::hard_state, partition, [&](byte_writer& writer) {
+    writer(x.current_term, x.voted_for);
+    writer.flags(x.incomplete, x.unconfirmed);
+  });
 }
 
 void encode_commit(std::string& out, partition_id partition, log_index commit) {

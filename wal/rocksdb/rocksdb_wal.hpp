@@ -73,7 +73,8 @@ private:
   std::unique_ptr<rocksdb::DB> database_;
   bool sync_writes_;
   std::vector<std::unique_ptr<scratch>> scratch_; ///< Unused ones. Protected by `mutex_`.
-  std::map<partition_id, std::uint64_t> removed_bytes_; ///< Removed entries that still take space. Protected by `mutex_`.
+  std::map<partition_id, std::uint64_t>
+    removed_bytes_; ///< Removed entries that still take space. Protected by `mutex_`.
 };
 
 } // namespace kommander

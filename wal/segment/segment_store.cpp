@@ -228,7 +228,8 @@ result<segment_ptr> segment_store::take_file(std::uint64_t size) {
   auto unused = std::ranges::find_if(unused_, fits);
   auto disk = disk_->space(path_);
   auto share = disk.disk_bytes == 0 ? UINT64_MAX : disk.free_bytes / free_space_parts / first_bytes * first_bytes;
-  auto new_bytes = std::min<std::uint64_t>(is_first ? first_bytes : std::max(share, first_bytes), options_.segment_bytes);
+  auto new_bytes =
+    std::min<std::uint64_t>(is_first ? first_bytes : std::max(share, first_bytes), options_.segment_bytes);
   new_bytes = std::max(new_bytes, size);
   // After `reclaim`, a large file must go back to the file system. On a full disk, it is the only place for the header.
   if (unused == unused_.end() || (reclaims_ && disk.free_bytes >= 2 * new_bytes))

@@ -64,7 +64,8 @@ partition_parts node_impl::parts_of(partition_id id, recovered_partition found, 
   parts.seed = mixed_seed(parts_.seed, parts_.self.id, id);
   parts.payload_bytes_max = config.payload_bytes_max;
   parts.compaction = {config.compact_every_operations, config.compact_every_bytes, config.max_entries_per_compaction};
-  parts.tail = {config.log_tail_bytes_max, config.node_tail_bytes_max, config.compact_every_bytes, config.log_tail_grace};
+  parts.tail = {config.log_tail_bytes_max, config.node_tail_bytes_max, config.compact_every_bytes,
+                config.log_tail_grace};
   parts.tails = tails_;
   parts.snapshots = snapshots_;
   parts.undecided_proposals_max = config.undecided_proposals_max;

@@ -277,9 +277,10 @@ void node_impl::end_old_links() {
 void node_impl::cut_off_if_replaced() {
   if (links_.empty() || !parts_.identity->is_replaced())
     return;
-  log_->critical("this process takes no part in its cluster any longer, because another member knows a later start from "
-                 "its disk, or from the original of its disk. End it. If no other process of this node takes part, "
-                 "start it with empty directories: it returns as a new member");
+  log_->critical(
+    "this process takes no part in its cluster any longer, because another member knows a later start from "
+    "its disk, or from the original of its disk. End it. If no other process of this node takes part, "
+    "start it with empty directories: it returns as a new member");
   send(writers_.front(), wal_set_metadata{superseded_key, "1", caf::actor_cast<wal_metadata_client>(this)});
   for (const auto& [id, link] : links_) {
     demonitor(link.link.address());

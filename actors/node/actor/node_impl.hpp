@@ -299,8 +299,7 @@ private:
   node_settings present_settings() const;
   node_status own_status();
   void add_stalled_work(node_status found, std::function<void(node_status&&)> next);
-  void describe_node(const std::vector<partition_id>& partitions, bool brief,
-                     std::function<void(node_status&&)> next);
+  void describe_node(const std::vector<partition_id>& partitions, bool brief, std::function<void(node_status&&)> next);
   void ask_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& wanted, std::function<void(node_status&&)> next);
   void ask_status(const std::shared_ptr<status_collector>& collector, partition_id id);
@@ -394,8 +393,8 @@ private:
   std::shared_ptr<crowd_log> lines_ = std::make_shared<crowd_log>(component_logger("partition"));
   caf::intrusive_ptr<run_queue> runs_;
   caf::intrusive_ptr<send_queue> sends_;
-  std::shared_ptr<node_budget> queued_;   ///< Budget for unanswered proposals.
-  std::shared_ptr<node_budget> writing_;  ///< Budget for entries on their way to the disk.
+  std::shared_ptr<node_budget> queued_;  ///< Budget for unanswered proposals.
+  std::shared_ptr<node_budget> writing_; ///< Budget for entries on their way to the disk.
   /// Budget for open requests for the status, and for the partitions that they describe.
   std::shared_ptr<node_budget> describing_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
   std::shared_ptr<node_budget> tails_ = std::make_shared<node_budget>(queue_cost{}); ///< Bytes kept for followers.
@@ -411,7 +410,7 @@ private:
   std::vector<open_transfer> refused_transfers_; ///< To repeat at the next tick.
   diagnosis_actor diagnosis_;
   std::shared_ptr<finding_counts> findings_ = std::make_shared<finding_counts>();
-  time_point diagnosed_at_ = now(); ///< Time of the last `diagnosis_tick`.
+  time_point diagnosed_at_ = now();     ///< Time of the last `diagnosis_tick`.
   bool is_renewing_ = false;            ///< True while a renewal is being stored.
   std::uint8_t format_ = parts_.format; ///< Newest format that the cluster uses, as far as this node knows.
   time_point renewed_at_{};             ///< Time of the last renewal, or of the start.

@@ -42,9 +42,10 @@ std::string explain_transfer(status code, partition_id partition) {
   return explain(code, partition);
 }
 
-std::string explain_read(status code, partition_id partition) {
+std::string explain_read(status code, partition_id partition, std::size_t reads_max) {
   if (code == status::proposal_queue_full)
-    return "too many reads wait in partition " + to_string(partition);
+    return std::to_string(reads_max) + " reads wait in partition " + to_string(partition)
+           + ", the maximum; repeat the read later";
   if (code == status::proposal_timeout)
     return "no leader of partition " + to_string(partition) + " was confirmed in time; repeat the read";
   return code == status::storage_failed ? "partition " + to_string(partition) + " has failed"

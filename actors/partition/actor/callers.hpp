@@ -139,6 +139,6 @@ std::string explain(status code, partition_id partition);
 std::string explain_transfer(status code, partition_id partition);
 
 /// The same for a read, which leaves nothing in the log.
-std::string explain_read(status code, partition_id partition);
+std::string explain_read(status code, partition_id partition, std::size_t reads_max);
 
 } // namespace kommander

@@ -18,10 +18,11 @@
 #include "actors/partition/commit_meter.hpp"
 #include "actors/partition/delivery_batcher.hpp"
 #include "actors/partition/delivery_core.hpp"
+#include "actors/partition/machine_halt.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/partition/replica_freshness.hpp"
-#include "actors/partition/room_rule.hpp"
 #include "actors/partition/replica_watch.hpp"
+#include "actors/partition/room_rule.hpp"
 #include "actors/partition/snapshot_stream.hpp"
 #include "actors/partition/stale_goal_filter.hpp"
 #include "actors/partition/voter_clocks.hpp"
@@ -286,26 +287,6 @@ private:
   void on_apply_error(const caf::error& reason);
 
   // -- a state machine that stops ---------------------------------------------------------------------------------
-
-  enum class halt_cause : std::uint8_t {
-    thrown,         ///< It has thrown at an entry.
-    refused_import, ///< It has refused data that move here.
-    silent,  ///< It does not answer, but may continue. This cause and the following ones occur in partition 0 only.
-    ended,   ///< Its actor has ended.
-    lacking, ///< It lacks entries that no log holds.
-    doubted, ///< It has not reported its durable index, or has applied a removed entry.
-  };
-
-  /// Why the state machine gets no further entries, while the partition continues.
-  struct machine_halt {
-    halt_cause cause = halt_cause::thrown;
-    std::string reason;
-    log_index entry;      ///< Entry at which it has thrown; 0: not known exactly.
-    hlc_timestamp ticket; ///< Of this entry.
-    time_point next_handover{};
-    duration handover_pause{0};
-    proposal_id handover = {}; ///< Transfer of leadership that is in progress. 0: none.
-  };
 
   /// An answer that waits until the state machine has applied the entry.
   struct late_answer {

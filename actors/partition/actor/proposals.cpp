@@ -193,7 +193,8 @@ pending_tickets partition_impl::list_tickets() const {
   result.code = works() ? status::success : stopping_ ? status::stopping : status::errored;
   const auto& all = delivery_.state().tickets().open();
   if (all.size() > listed_tickets_max)
-    result.reason = "these are the oldest of " + std::to_string(all.size()) + " tickets; decide them to see the next ones";
+    result.reason =
+      "these are the oldest of " + std::to_string(all.size()) + " tickets; decide them to see the next ones";
   for (const auto& [ticket, open] : all) {
     if (result.tickets.size() == listed_tickets_max)
       break;

@@ -43,9 +43,10 @@ void partition_impl::release_memory() {
 bool partition_impl::may_quiesce() {
   auto machine_is_done = halt_ ? !core_.is_leader() : open_questions_ == 0;
   auto log_is_done = !tail_.holds() && compaction_.limit() != compaction_limit::failed_write;
-  return machine_is_done && log_is_done && core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
-         && core_.next_deadline() == time_point::max() && last_durable_ == last_written_ && disk_.is_calm()
-         && !expiring_ && !next_ticket_end_is_due() && !machine_.hangs();
+  return machine_is_done && log_is_done && core_.is_quiesced() && !core_.has_output()
+         && core_.applied_index() == core_.commit_index() && core_.next_deadline() == time_point::max()
+         && last_durable_ == last_written_ && disk_.is_calm() && !expiring_ && !next_ticket_end_is_due()
+         && !machine_.hangs();
 }
 
 /// Returns the nodes that can fail without the notice of a quiesced replica.

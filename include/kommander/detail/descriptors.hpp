@@ -17,7 +17,7 @@ bool is_lack_of_descriptors(std::string_view reason);
 /// the lowest free number. With a limit below 256, the reserve is proportionally smaller.
 bool is_among_last_descriptors(int descriptor, std::size_t spared);
 
-/// Returns the number of open descriptors.
+/// Returns the number of open descriptors, also if none is left.
 std::size_t count_open_descriptors();
 
 /// Soft limit RLIMIT_NOFILE before and after a change.

@@ -99,9 +99,9 @@ struct catch_up_request {
 
 struct catch_up_reply {
   std::uint64_t nonce = 0;
-  bool leads = false; ///< True if the sender leads in its term.
-  log_index last;     ///< Last entry of the sender.
-  log_index counted;  ///< From a leader: last entry that it counts as durable on the receiver.
+  bool leads = false;       ///< True if the sender leads in its term.
+  log_index last;           ///< Last entry of the sender.
+  log_index counted;        ///< From a leader: last entry that it counts as durable on the receiver.
   raft_term last_term = {}; ///< Term of the entry `last`.
 
   friend bool operator==(const catch_up_reply&, const catch_up_reply&) = default;

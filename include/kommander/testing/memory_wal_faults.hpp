@@ -15,6 +15,10 @@ void fail_writes(memory_wal_store& store, std::uint64_t successes, const std::st
 /// The same for reads.
 void fail_reads(memory_wal_store& store, std::uint64_t successes, const std::string& reason);
 
+/// Gives the log a disk of `disk_bytes`, with `free_bytes` that writes do not change. Without free bytes, each change
+/// fails with `status::disk_full`. May be called from any thread.
+void set_space(memory_wal_store& store, std::uint64_t disk_bytes, std::uint64_t free_bytes);
+
 /// Ends both faults.
 void heal(memory_wal_store& store);
 

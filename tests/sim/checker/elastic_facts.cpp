@@ -64,8 +64,7 @@ void elastic_facts::starts(node_id node, partition_id partition) const {
 }
 
 void elastic_facts::drops(node_id node, partition_id partition) {
-  const auto* found = map_->find(partition);
-  if (found == nullptr || found->state != partition_state::removed)
+  if (!map_->was_removed(partition))
     throw violation{"node " + to_string(node) + ": " + name(partition) + " is dropped, but was not removed"};
   dropped_.emplace(node, partition);
 }

@@ -1,0 +1,211 @@
+#include "actors/diagnosis/cluster_view.hpp"
+
+#include "actors/common/node_sets.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Time over which `operations_per_second` is measured, in seconds.
+constexpr double rate_seconds = 10;
+
+/// Entries of the library that this rate does not count.
+constexpr double uncounted_entries = 64;
+
+bool lists(const std::vector<node_id>& all, node_id node) noexcept {
+  return std::ranges::find(all, node) != all.end();
+}
+
+} // namespace
+
+// -- partitions -------------------------------------------------------------------------------------------------------
+
+const replica_view* partition_view::find(node_id node) const noexcept {
+  auto found = std::ranges::find(replicas, node, &replica_view::node);
+  return found != replicas.end() ? &*found : nullptr;
+}
+
+bool partition_view::votes(node_id node) const noexcept {
+  return lists(voters, node) || lists(former_voters, node);
+}
+
+std::vector<node_id> partition_view::all_voters() const {
+  return united(voters, former_voters);
+}
+
+std::uint64_t partition_view::lag_of(node_id node) const noexcept {
+  if (led == nullptr)
+    return 0;
+  if (const auto* own = find(node))
+    return own->status != nullptr ? distance(own->status->applied, led->commit) : 0;
+  auto peer = std::ranges::find(led->peers, node, &peer_status::peer);
+  return peer != led->peers.end() ? peer->lag : 0;
+}
+
+bool partition_view::is_behind(node_id node) const noexcept {
+  return led != nullptr
+         && static_cast<double>(lag_of(node)) > led->load.operations_per_second * rate_seconds + uncounted_entries;
+}
+
+// -- the cluster ------------------------------------------------------------------------------------------------------
+
+cluster_view::cluster_view(const cluster_facts& from) : facts{from} {
+  if (!facts.map.roster.version)
+    return;
+  for (const auto& member : facts.map.roster.members)
+    health_[member.id] = judge(member.id);
+  partitions.emplace_back();
+  for (const auto& partition : facts.map.partitions)
+    if (partition.state != partition_state::removed) {
+      partitions.emplace_back().id = partition.id;
+      partitions.back().info = &partition;
+    }
+  add_replicas();
+  for (auto& partition : partitions) {
+    add_leader(partition);
+    add_voters(partition);
+    partition.has_majority = partition.most([this](node_id voter) { return is_alive(voter); });
+    if (!partition.has_majority) { // its leader notices this later
+      partition.leader = {};
+      partition.led = nullptr;
+    }
+  }
+}
+
+member_health cluster_view::judge(node_id member) const {
+  if (status_of(member) != nullptr)
+    return member_health::up;
+  const auto& seen = facts.members;
+  auto peer = std::ranges::find(seen.peers, member, [](const peer_contact& x) { return x.node.id; });
+  if (peer != seen.peers.end() && peer->other_disk && !are_cut(self(), member))
+    return member_health::empty;
+  auto lacks_link = [member](const auto& each) { return lists(each.second.disconnected, member); };
+  if (lists(seen.dead, member) || lists(seen.suspects, member) || std::ranges::all_of(facts.statuses, lacks_link))
+    return member_health::down;
+  return facts.asked_all ? member_health::silent : member_health::up;
+}
+
+void cluster_view::add_replicas() {
+  auto add = [this](partition_id id, const replica_view& replica) {
+    auto found = std::ranges::lower_bound(partitions, id, {}, &partition_view::id);
+    if (found != partitions.end() && found->id == id)
+      found->replicas.push_back(replica);
+  };
+  for (const auto& [node, status] : facts.statuses) {
+    for (const auto& replica : status.partitions)
+      add(replica.partition, {node, replica.role == raft_role::leader ? node : replica.leader.id, &replica});
+    for (const auto& replica : status.resting)
+      add(replica.partition, {node, replica.leader, nullptr});
+  }
+}
+
+/// A leader without an answer is known from its followers.
+void cluster_view::add_leader(partition_view& to) const {
+  raft_term term;
+  for (const auto& replica : to.replicas) {
+    auto leads = replica.leader == replica.node;
+    auto is_hearsay = !leads && status_of(replica.leader) == nullptr && is_alive(replica.leader);
+    auto own_term = replica.status != nullptr ? replica.status->term : raft_term{};
+    if ((leads || is_hearsay) && (!to.leader || own_term > term)) {
+      to.leader = replica.leader;
+      to.led = leads ? replica.status : nullptr;
+      term = own_term;
+    }
+  }
+}
+
+/// The map only says what a group should be. The leader knows what it is, and otherwise the longest log.
+void cluster_view::add_voters(partition_view& to) const {
+  const auto* best = to.led;
+  if (!to.leader)
+    for (const auto& replica : to.replicas)
+      if (const auto* x = replica.status; x != nullptr && x->votes && (best == nullptr || x->last > best->last))
+        best = x;
+  if (best != nullptr && !best->voters.empty()) {
+    to.voters = without_disks(best->voters);
+    to.former_voters = without_disks(best->former_voters);
+  } else if (to.info == nullptr || !to.info->placement.is_placed()) {
+    to.voters = facts.map.roster.in_role(member_role::voter);
+  } else {
+    const auto& placement = to.info->placement;
+    to.voters = placement.phase == placement_phase::adding ? placement.former : placement.replicas;
+    if (placement.phase == placement_phase::switching)
+      to.former_voters = placement.former;
+  }
+}
+
+member_health cluster_view::health_of(node_id node) const noexcept {
+  auto found = health_.find(node);
+  return found != health_.end() ? found->second : member_health::down;
+}
+
+const node_status* cluster_view::status_of(node_id node) const noexcept {
+  auto found = facts.statuses.find(node);
+  return found != facts.statuses.end() ? &found->second : nullptr;
+}
+
+bool cluster_view::are_cut(node_id one, node_id other) const noexcept {
+  auto misses = [this](node_id x, node_id y) {
+    return status_of(x) != nullptr && lists(status_of(x)->disconnected, y);
+  };
+  return misses(one, other) || misses(other, one);
+}
+
+std::string cluster_view::name_of(node_id node) const {
+  if (const auto* member = facts.map.roster.find(node); member != nullptr && !member->name.empty())
+    return member->name;
+  if (node == self() && !facts.members.self.name.empty())
+    return facts.members.self.name;
+  auto peer = std::ranges::find(facts.members.peers, node, [](const peer_contact& x) { return x.node.id; });
+  return peer != facts.members.peers.end() && !peer->node.name.empty() ? peer->node.name : "node " + to_string(node);
+}
+
+std::string cluster_view::names_of(const std::vector<node_id>& nodes) const {
+  std::vector<std::string> names;
+  for (auto node : nodes)
+    names.push_back(name_of(node));
+  std::ranges::sort(names);
+  std::string text;
+  for (std::size_t i = 0; i < names.size(); ++i)
+    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
+  return text;
+}
+
+std::string cluster_view::inability_of(const partition_view& partition, node_id node) const {
+  if (!is_alive(node))
+    return health_of(node) == member_health::empty ? "has an empty disk" : "is down";
+  const auto* status = status_of(node);
+  if (status == nullptr)
+    return {};
+  if (!status->log_failure.empty())
+    return "cannot write its log";
+  if (status->disk_full)
+    return "has a full disk";
+  const auto* replica = partition.find(node);
+  if (replica == nullptr)
+    return "has no replica yet";
+  if (replica->status != nullptr && replica->status->role == raft_role::failed)
+    return "has a stopped replica";
+  return {};
+}
+
+std::string cluster_view::unable_voters(const partition_view& partition) const {
+  std::string text;
+  for (auto voter : partition.all_voters()) {
+    auto why = inability_of(partition, voter);
+    const auto* replica = partition.find(voter);
+    if (why.empty() && !partition.leader && replica != nullptr && replica->status != nullptr) {
+      if (replica->status->quarantined)
+        why = "may lack entries and does not vote";
+      else if (!replica->status->votes)
+        why = "does not vote yet";
+    }
+    if (why.empty() && partition.leader && are_cut(partition.leader, voter))
+      why = "has no connection to the leader";
+    if (!why.empty())
+      text += (text.empty() ? "" : ", ") + name_of(voter) + " " + why;
+  }
+  return text;
+}
+
+} // namespace kommander

@@ -1,0 +1,96 @@
+#include "actors/diagnosis/diagnose.hpp"
+
+#include "actors/diagnosis/finding_list.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Replaces each "{one|many}".
+std::string with_number(std::string text, bool is_one) {
+  for (std::string_view form : {"{has|have}", "{takes|take}", "{is|are}"})
+    if (auto at = text.find(form); at != std::string::npos) {
+      auto bar = form.find('|');
+      text.replace(at, form.size(), is_one ? form.substr(1, bar - 1) : form.substr(bar + 1, form.size() - bar - 2));
+    }
+  return text;
+}
+
+/// Returns why the asking node cannot serve, whatever its replicas do.
+std::string own_obstacle(const cluster_view& view) {
+  if (!view.facts.map.roster.version)
+    return "this node is in no cluster yet: it waits for other members, which its log names";
+  const auto* member = view.facts.map.roster.find(view.self());
+  if (member == nullptr || member->role == member_role::leaving)
+    return "this node leaves its cluster, or is no member of it";
+  if (member->role == member_role::learner)
+    return "this node catches up, and does not vote yet";
+  const auto* status = view.status_of(view.self());
+  if (status != nullptr && status->superseded)
+    return "this process runs on an old copy of its disk";
+  return status != nullptr ? status->log_failure : "";
+}
+
+} // namespace
+
+void finding_list::add(finding_code code, node_id node, std::string text, std::string remedy) {
+  auto& same = found_[{code, node}];
+  if (same.size() < members_max && std::ranges::count(same, text, &finding::text) == 0)
+    same.push_back({code, severity_of(code), node, {}, std::move(text), std::move(remedy)});
+}
+
+void finding_list::add(finding_code code, node_id node, partition_id partition, const std::string& text,
+                       std::string_view remedy) {
+  auto& same = found_[{code, node}];
+  auto known = std::ranges::find(same, text, &finding::text);
+  if (known == same.end() && same.size() < causes_max)
+    return same.push_back({code, severity_of(code), node, {partition}, text, std::string{remedy}});
+  auto& to = known != same.end() ? *known : same.back();
+  if (constexpr std::string_view others = " Some of them have other causes.";
+      known == same.end() && !to.remedy.ends_with(others))
+    to.remedy += others;
+  if (to.partitions.back() != partition)
+    to.partitions.push_back(partition);
+}
+
+std::vector<finding> finding_list::take() {
+  std::vector<finding> result;
+  for (auto& [kind, same] : found_)
+    for (auto& each : same) {
+      if (!each.partitions.empty())
+        each.text = "P" + partitions_text(each.partitions).substr(1) + " "
+                    + with_number(std::move(each.text), each.partitions.size() == 1);
+      result.push_back(std::move(each));
+    }
+  found_.clear();
+  return result;
+}
+
+diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& question) {
+  cluster_view view{facts};
+  finding_list found;
+  diagnosis result;
+  result.node = view.self();
+  result.obstacle = own_obstacle(view);
+  find_in_members(view, found);
+  for (const auto& member : facts.map.roster.members)
+    result.members.push_back({member.id, view.health_of(member.id)});
+  for (const auto& partition : view.partitions)
+    result.partitions.push_back({partition.id, find_in_partition(view, partition, found), partition.leader,
+                                 partition.voters, obstacle_of(view, partition, view.self())});
+  result.findings = found.take();
+  if (!question.without.empty())
+    result.without = judge_stop(view, question);
+  return result;
+}
+
+commit_marks marks_of(const cluster_facts& facts) {
+  commit_marks result;
+  cluster_view view{facts};
+  for (const auto& partition : view.partitions)
+    if (partition.led != nullptr)
+      result.emplace_hint(result.end(), partition.id, partition.led->commit);
+  return result;
+}
+
+} // namespace kommander

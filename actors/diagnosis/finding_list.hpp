@@ -1,0 +1,42 @@
+/// Collects findings. One finding names all partitions that have the same problem on the same node. Pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "actors/diagnosis/cluster_view.hpp"
+
+namespace kommander {
+
+class finding_list {
+public:
+  /// Maximum findings with the same code and node. The last one takes the partitions with further causes.
+  static constexpr std::size_t causes_max = 4;
+
+  void add(finding_code code, node_id node, std::string text, std::string remedy);
+
+  /// The finding begins with its partitions, and `text` continues it. In `text`, "{has|have}" stands for the form of a word
+  /// with one partition and with several.
+  void add(finding_code code, node_id node, partition_id partition, const std::string& text, std::string_view remedy);
+
+  /// Returns all findings, the most severe first.
+  std::vector<finding> take();
+
+private:
+  std::map<std::pair<finding_code, node_id>, std::vector<finding>> found_;
+};
+
+/// True if `used` is at least 80 % of `limit`. 0: no limit.
+constexpr bool is_near(std::uint64_t used, std::uint64_t limit) noexcept {
+  return limit != 0 && used >= limit - limit / 5;
+}
+
+/// Adds the findings about members, their machines and their links.
+void find_in_members(const cluster_view& view, finding_list& out);
+
+/// Adds the findings about a partition and its replicas, and returns its health.
+partition_health find_in_partition(const cluster_view& view, const partition_view& partition, finding_list& out);
+
+} // namespace kommander

@@ -1,0 +1,169 @@
+// Findings about members, their machines and the links between them.
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/diagnosis/finding_list.hpp"
+#include "actors/replicated/map_state.hpp"
+
+namespace kommander {
+
+namespace {
+
+using enum finding_code;
+
+std::string mebibytes(std::uint64_t size) {
+  return std::to_string(size >> 20) + " MiB";
+}
+
+/// Returns a sentence of a member with its full stop.
+std::string sentence(std::string text) {
+  return text.ends_with('.') ? text : text + ".";
+}
+
+void find_absence(const cluster_view& view, const member_info& member, finding_list& out) {
+  auto name = view.name_of(member.id);
+  auto health = view.health_of(member.id);
+  if (member.maintenance)
+    out.add(member_in_maintenance, member.id,
+            name + " is in maintenance, so it takes no leaders. It "
+              + (view.is_alive(member.id) ? "runs." : "is down."),
+            "When the work is done: kommanderctl maintenance off " + name);
+  if (health == member_health::empty)
+    return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
+                   "Keep it running. It returns by itself when a majority of the voters runs with their disks.");
+  if (health == member_health::up && member.role == member_role::learner)
+    return out.add(member_joining, member.id, name + " catches up, and does not vote yet.",
+                   "Wait. Before you stop another node: kommanderctl can-stop NODE");
+  if (health == member_health::up || member.maintenance)
+    return;
+  if (health == member_health::silent)
+    return out.add(member_silent, member.id, name + " does not answer " + view.name_of(view.self()) + " in time.",
+                   "Look at its load and at the network. It counts as down if it answers no member.");
+  if (!view.are_cut(view.self(), member.id))
+    return out.add(member_down, member.id, name + " is down or hangs: its connection is open, but it does not answer.",
+                   "Look at its process, its load and the network to " + to_string(member.address) + ".");
+  // An empty folder would delete data that a partition without a majority needs.
+  auto may_replace = std::ranges::all_of(view.partitions, &partition_view::has_majority);
+  out.add(member_down, member.id, name + " is down, or the network to it is.",
+          "If it runs, check the network and the firewalls to " + to_string(member.address)
+            + ". Otherwise start it again."
+            + (may_replace ? " If its disk is lost, start it with an empty folder." : ""));
+}
+
+/// A pair of nodes may lose its connection although both run.
+void find_cuts(const cluster_view& view, node_id node, const node_status& status, finding_list& out) {
+  for (const auto& refusal : status.refusals)
+    out.add(
+      connection_refused, node, sentence(refusal),
+      "Correct this cause first. For TLS, check the certificates of both nodes, their dates and their authorities.");
+  for (auto peer : status.disconnected) {
+    const auto* other = view.status_of(peer);
+    if (!view.is_alive(peer) || view.facts.map.roster.find(node) == nullptr)
+      continue;
+    if (other != nullptr && !other->members.empty() && std::ranges::count(other->members, node, &node_info::id) == 0) {
+      out.add(member_unknown, node, view.name_of(node) + " is not a member for " + view.name_of(peer) + ".",
+              "If the cluster was recovered without it, start it with an empty folder. Otherwise check the network "
+              "between them.");
+      continue;
+    }
+    auto address = [&](node_id x) { return to_string(view.facts.map.roster.find(x)->address); };
+    auto one = std::min(node, peer), second = std::max(node, peer);
+    out.add(link_down, {}, "There is no connection between " + view.names_of({one, second}) + ", although both run.",
+            "Check the network and the firewalls between " + address(one) + " and " + address(second)
+              + ". The logs of both nodes may name the cause.");
+  }
+}
+
+void find_in_disk(const std::string& name, node_id node, const node_status& status, finding_list& out) {
+  if (!status.log_failure.empty())
+    out.add(log_failed, node, sentence("The log of " + name + " refuses all writes: " + status.log_failure),
+            "Repair or replace the disk, and start " + name + " again.");
+  auto used = status.disk_bytes - std::min(status.disk_bytes, status.disk_free_bytes);
+  if (status.disk_full)
+    out.add(disk_full, node, sentence(name + " refuses proposals, because its disk is full: " + status.disk_shortage),
+            "Delete other files there, or enlarge the disk. Never delete files of the node. It continues by itself.");
+  else if (is_near(used, status.disk_bytes))
+    out.add(disk_near_limit, node,
+            fmt::format("The disk of {} has only {} of {} left.", name, mebibytes(status.disk_free_bytes),
+                        mebibytes(status.disk_bytes)),
+            "Delete other files there, or enlarge the disk. The metrics show the size of each log and state.");
+}
+
+void find_in_process(const std::string& name, node_id node, const node_status& status, finding_list& out) {
+  if (status.superseded)
+    out.add(member_superseded, node, "This process of " + name + " runs on an old copy of its disk, and takes no part.",
+            "End it. If it is the only process of " + name + ", delete its log and its state, and start it again.");
+  if (is_near(status.descriptors, status.descriptors_max))
+    out.add(descriptors_near_limit, node,
+            fmt::format("{} uses {} of {} file descriptors.", name, status.descriptors, status.descriptors_max),
+            "Raise the limit (ulimit -n, LimitNOFILE), or close connections. At the limit, the node refuses them.");
+  auto left = status.certificate_seconds_left;
+  if (status.certificate_seconds > 0 && left <= status.certificate_seconds / 5) {
+    constexpr std::int64_t hour = 3600, day = 24 * hour;
+    auto rest = left >= 2 * day ? fmt::format("{} days", left / day) : fmt::format("less than {} h", left / hour + 1);
+    out.add(certificate_near_end, node,
+            "The certificate of " + name + (left < 0 ? " has expired." : " expires in " + rest + "."),
+            "Replace its files, and send SIGHUP to the server. After the end, the node gets no new connection.");
+  }
+  for (const auto& work : status.stalled)
+    if (work.stalled_for >= stall_time)
+      out.add(operation_stalled, work.node,
+              fmt::format("No progress for {} s: {}", work.stalled_for / std::chrono::seconds{1}, sentence(work.cause)),
+              work.operation ? "Correct this cause, or end it: kommanderctl cancel " + to_string(work.operation)
+                             : "Correct this cause. The work then continues by itself.");
+}
+
+void find_in_roster(const cluster_view& view, finding_list& out) {
+  const auto& map = view.facts.map;
+  auto voters = map.roster.in_role(member_role::voter).size();
+  if (voters == 2 || voters < map.replication_factor)
+    out.add(
+      few_voters, {},
+      fmt::format("The cluster has only {} voter{}{}", voters, voters == 1 ? "" : "s",
+                  voters <= 2 ? ", so the next failure stops all writes." : ", fewer than its replication factor."),
+      "Add a node. If the cluster has removed a dead member, start that one again.");
+  if (is_near(map.roster.members.size(), members_max))
+    out.add(cluster_near_limit, {},
+            fmt::format("The cluster has {} of at most {} members.", map.roster.members.size(), members_max),
+            "Remove members that are not needed. At the limit, no node can join or replace its disk.");
+  if (is_near(view.partitions.size(), map_state::partitions_max))
+    out.add(
+      cluster_near_limit, {},
+      fmt::format("The cluster has {} of at most {} partitions.", view.partitions.size(), map_state::partitions_max),
+      "Merge or remove partitions. At the limit, none can be created or split.");
+  std::uint8_t newest = 0;
+  for (const auto& member : map.roster.members)
+    newest = std::max(newest, member.format);
+  std::vector<node_id> old_ones;
+  for (const auto& member : map.roster.members)
+    if (member.format < newest)
+      old_ones.push_back(member.id);
+  if (!old_ones.empty())
+    out.add(upgrade_in_progress, {},
+            "An upgrade is in progress: " + view.names_of(old_ones)
+              + (old_ones.size() == 1 ? " still has" : " still have") + " the older release.",
+            "Install the new release there. Its new features wait for that.");
+}
+
+} // namespace
+
+void find_in_members(const cluster_view& view, finding_list& out) {
+  const auto& roster = view.facts.map.roster;
+  if (const auto* own = view.status_of(view.self()); own != nullptr && !roster.version)
+    out.add(
+      no_cluster, view.self(),
+      view.name_of(view.self()) + " is in no running cluster yet"
+        + (own->disconnected.empty() ? "." : ": it has no connection to " + view.names_of(own->disconnected) + "."),
+      "A new cluster needs all its first members, and an existing one a majority. The log of the node names the "
+      "missing ones.");
+  for (const auto& member : roster.members)
+    find_absence(view, member, out);
+  for (const auto& [node, status] : view.facts.statuses) {
+    find_cuts(view, node, status, out);
+    find_in_disk(view.name_of(node), node, status, out);
+    find_in_process(view.name_of(node), node, status, out);
+  }
+  if (roster.version)
+    find_in_roster(view, out);
+}
+
+} // namespace kommander

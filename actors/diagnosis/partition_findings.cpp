@@ -1,0 +1,214 @@
+// Findings about partitions and their replicas. Each stall names its cause.
+#include "actors/diagnosis/finding_list.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Cause of a stall, and its remedy.
+struct stall_cause {
+  std::string text;
+  std::string_view remedy;
+};
+
+/// Only partition 0 needs the recovery of the whole cluster.
+std::string remedy_for_lost(const cluster_view& view) {
+  return view.partitions.front().leader
+           ? "If the disks are lost for good and the data are expendable: kommanderctl remove PARTITION --force"
+           : "If the disks are lost for good, see: kommanderctl recover --help";
+}
+
+/// Removes the partition's number, so that one finding can name all partitions with this reason.
+std::string without_number(std::string reason, partition_id id) {
+  auto own = "partition " + to_string(id);
+  if (reason.starts_with(own + ": "))
+    reason.erase(0, own.size() + 2);
+  return reason.ends_with('.') ? reason : reason + ".";
+}
+
+void find_lost_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  std::vector<node_id> down;
+  for (auto voter : partition.all_voters())
+    if (view.health_of(voter) == member_health::down)
+      down.push_back(voter);
+  std::string text = "{has|have} no majority and {takes|take} no writes: ";
+  if (down.empty())
+    return out.add(finding_code::no_majority, {}, partition.id, text + "too many disks are empty.",
+                   remedy_for_lost(view));
+  auto is_one = down.size() == 1;
+  out.add(
+    finding_code::no_majority, {}, partition.id,
+    text + view.names_of(down) + (is_one ? " does" : " do") + " not answer.",
+    (is_one ? "Start it again, or repair the network to it. " : "Start them again, or repair the network to them. ")
+      + remedy_for_lost(view));
+}
+
+void find_missing_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto can_elect = partition.most([&](node_id voter) {
+    const auto* replica = partition.find(voter);
+    const auto* status = replica != nullptr ? replica->status : nullptr;
+    return view.inability_of(partition, voter).empty()
+           && (status == nullptr || (status->votes && !status->quarantined));
+  });
+  if (can_elect)
+    out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader, although a majority of the voters runs.",
+            "Wait: an election takes some seconds. If it fails, see the other findings and the logs of the nodes.");
+  else
+    out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader: " + view.unable_voters(partition) + ".",
+            "Correct what the other findings name, and start the missing nodes. " + remedy_for_lost(view));
+}
+
+/// Returns true if the partition takes no writes, although it has a leader.
+bool find_stalled_writes(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto stores = [&](node_id voter) { return view.inability_of(partition, voter).empty(); };
+  const auto* led = partition.led;
+  std::string cause;
+  if (!stores(partition.leader) || !partition.most(stores))
+    cause = view.unable_voters(partition);
+  else if (led != nullptr && partition.id && !led->failure.empty())
+    cause = "the state machine of the leader has stopped";
+  else if (led == nullptr || led->stalled_for < stall_time)
+    return false;
+  else if (led->applied < led->commit)
+    cause = "the leader " + view.name_of(partition.leader) + " does not apply the committed entries";
+  else if (cause = view.unable_voters(partition); cause.empty())
+    cause = "no majority has stored the entries of the leader " + view.name_of(partition.leader) + " for 30 s";
+  out.add(finding_code::writes_stalled, {}, partition.id, "{takes|take} no writes: " + cause + ".",
+          "Correct what the other findings name for these nodes.");
+  return true;
+}
+
+/// Returns why a running follower takes no entries.
+stall_cause cause_of(const cluster_view& view, const partition_view& partition, const peer_status& peer) {
+  const auto* replica = partition.find(peer.peer);
+  const auto* status = replica != nullptr ? replica->status : nullptr;
+  if (view.are_cut(partition.leader, peer.peer))
+    return {"it has no connection to the leader " + view.name_of(partition.leader), "Repair the network between them."};
+  if (auto why = view.inability_of(partition, peer.peer); !why.empty())
+    return {"the node " + why, "Correct what the other findings and the log of this node name."};
+  if (!peer.problem.empty())
+    return {peer.problem, "Correct this cause. The logs of this node and of the leader have the details."};
+  if (peer.state == catch_up_state::saturated || (status != nullptr && status->load.disk_stalled))
+    return {"its disk does not complete the writes", "Free the disk of other work, or replace it."};
+  if (peer.snapshot == snapshot_progress::waiting)
+    return {"the leader has not begun its snapshot", "Look at the state machine of the leader."};
+  if (peer.snapshot == snapshot_progress::sending)
+    return {"its snapshot does not advance", "Look at the state machines of this node and of the leader."};
+  return {"the entries of the leader " + view.name_of(partition.leader) + " do not arrive",
+          "Check whether the network between them loses large packets (MTU), or is overloaded."};
+}
+
+/// Returns true if a follower stalls or is behind.
+bool find_in_followers(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto is_lagging = false;
+  for (const auto& peer : partition.led->peers) {
+    if (!view.is_alive(peer.peer)
+        || (peer.votes && std::ranges::count(partition.led->peers, peer.peer, &peer_status::peer) > 1))
+      continue; // the member has a finding, or this is its former disk
+    auto where = "on " + view.name_of(peer.peer) + " ";
+    if (peer.snapshot == snapshot_progress::snapshot_required) {
+      out.add(
+        finding_code::snapshot_unavailable, peer.peer, partition.id,
+        where + "cannot catch up: the log is compacted, and the leader's state machine exports no state.",
+        "Use a state machine that exports its state, as full_state_machine does. If it does, see the leader's log.");
+    } else if (peer.stalled_for >= stall_time) {
+      auto cause = cause_of(view, partition, peer);
+      out.add(finding_code::replica_stalled, peer.peer, partition.id,
+              where + "{has|have} received nothing for 30 s: " + without_number(cause.text, partition.id),
+              cause.remedy);
+    } else if (peer.snapshot != snapshot_progress::none || partition.is_behind(peer.peer)) {
+      out.add(finding_code::replica_behind, peer.peer, partition.id,
+              where
+                + (peer.snapshot != snapshot_progress::none ? "{is|are} behind, and the leader sends a snapshot."
+                                                            : "{is|are} more than 10 s behind the leader."),
+              "Wait until it has caught up. If the lag grows, its disk, network or state machine is too slow.");
+    } else {
+      continue;
+    }
+    is_lagging = true;
+  }
+  return is_lagging;
+}
+
+stall_cause cause_of(compaction_obstacle obstacle) {
+  switch (obstacle) {
+    case compaction_obstacle::no_durable_index:
+      return {"the state machine reports no durable index, and there is no new checkpoint",
+              "Let the state machine report its durable index, or propose checkpoints. Until then, the log grows."};
+    case compaction_obstacle::machine_lags:
+      return {"the durable index of the state machine does not advance", "Look at the state machine and its disk."};
+    case compaction_obstacle::hold:
+      return {"an actor or a reader retains the entries", "End that reader or backup, or send release for the hold."};
+    case compaction_obstacle::write_failed:
+      return {"the write of the compaction fails", "Look at the disk. The log of the node names the error."};
+    default: return {}; // the entries for followers have a limit in bytes, and a stalled follower has its own finding
+  }
+}
+
+void find_in_replica(const cluster_view& view, node_id node, const partition_status& replica, finding_list& out) {
+  auto id = replica.partition;
+  auto where = "on " + view.name_of(node);
+  if (!replica.failure.empty())
+    return out.add(finding_code::replica_stopped, node, id,
+                   "{has|have} stopped " + where + ": " + without_number(replica.failure, id),
+                   "If this names no other remedy: correct the cause, and start the node again.");
+  auto waits_for_room = view.status_of(node)->disk_full;
+  if (replica.load.disk_stalled && !waits_for_room)
+    out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",
+            "Free the disk of other work, or replace it.");
+  if (replica.load.machine_stalled && !waits_for_room)
+    out.add(finding_code::machine_stalled, node, id, where + ": the state machine does not answer.",
+            "Look for slow or blocked code in its handlers, and at its disk.");
+  else if (replica.stalled_for >= stall_time && replica.applied < replica.commit)
+    out.add(finding_code::replica_stalled, node, id,
+            where + " {has|have} applied nothing for 30 s: "
+              + (waits_for_room ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
+            "The log of this node names the error.");
+  if (replica.quarantined)
+    out.add(finding_code::replica_quarantined, node, id,
+            where + ": the log may lack acknowledged entries, so the replica does not vote"
+              + (replica.quarantine_reason.empty() ? "." : ": " + without_number(replica.quarantine_reason, id)),
+            "Start all other voters, and keep them running until it votes again.");
+  if (replica.role == raft_role::leader && is_near(replica.counted_sessions, counted_sessions_max))
+    out.add(finding_code::sessions_near_limit, {}, id,
+            "{has|have} used 80 % of the " + std::to_string(counted_sessions_max) + " sessions that count from 1.",
+            "Use the client, or begin the sequence of a session at the present time in microseconds since 1970. These "
+            "sessions end an hour after their last request.");
+  if (auto cause = cause_of(replica.compaction); replica.compaction_stalled_for >= stall_time && !cause.text.empty())
+    out.add(finding_code::compaction_stalled, node, id, where + " {is|are} not compacted: " + cause.text + ".",
+            cause.remedy);
+}
+
+} // namespace
+
+partition_health find_in_partition(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  auto has_failure = false;
+  for (const auto& replica : partition.replicas)
+    if (replica.status != nullptr) {
+      find_in_replica(view, replica.node, *replica.status, out);
+      has_failure = has_failure || !replica.status->failure.empty();
+    }
+  if (!partition.has_majority) {
+    find_lost_majority(view, partition, out);
+    return partition_health::no_majority;
+  }
+  if (!partition.leader && partition.replicas.empty() && !view.facts.asked_all)
+    return partition_health::good; // its own nodes watch it
+  if (!partition.leader) {
+    find_missing_leader(view, partition, out);
+    return partition_health::no_leader;
+  }
+  auto is_lagging = partition.led != nullptr && find_in_followers(view, partition, out);
+  if (find_stalled_writes(view, partition, out))
+    return partition_health::stalled;
+  if (has_failure || is_lagging)
+    return has_failure ? partition_health::failed : partition_health::lagging;
+  if (const auto* info = partition.info;
+      info != nullptr && (info->state != partition_state::active || info->placement.phase != placement_phase::settled))
+    return partition_health::changing;
+  const auto* leader = partition.find(partition.leader);
+  auto rests = leader != nullptr && (leader->status == nullptr || leader->status->quiesced);
+  return rests ? partition_health::idle : partition_health::good;
+}
+
+} // namespace kommander

@@ -1,0 +1,313 @@
+/// State of a node, and the diagnosis of a cluster: its problems with their remedies, and whether a node can stop. Free of CAF.
+///
+/// The page, kommanderctl, the probes, the metrics and the log all show this answer. include/reference/findings.md explains
+/// each code.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "kommander/status.hpp"
+#include "kommander/types.hpp"
+
+namespace kommander {
+
+// -- the state of a node ----------------------------------------------------------------------------------------------
+
+enum class raft_role : std::uint8_t { follower = 0, pre_candidate = 1, candidate = 2, leader = 3, failed = 4 };
+
+std::string_view to_string(raft_role x) noexcept;
+
+/// State of the replication from a leader to a peer.
+enum class catch_up_state : std::uint8_t {
+  probing,     ///< The leader searches for the last entry that both logs share.
+  replicating, ///< Entries are on their way, or the peer has all of them.
+  snapshot,    ///< The peer needs compacted entries, so it waits for a snapshot or receives one.
+  saturated,   ///< The peer's disk is too slow. The leader sends no entries until the peer has room again.
+};
+
+std::string_view to_string(catch_up_state x) noexcept;
+
+/// State of the snapshot transfer from a leader to a peer.
+enum class snapshot_progress : std::uint8_t {
+  none = 0,              ///< The log has all entries that the peer needs.
+  waiting = 1,           ///< The peer needs a snapshot, and the transfer has not begun.
+  sending = 2,           ///< The transfer is in progress.
+  snapshot_required = 3, ///< The peer needs a snapshot, but the leader's state machine exports none, or has failed.
+};
+
+std::string_view to_string(snapshot_progress x) noexcept;
+
+/// Reason why a compaction that is due removes no entries.
+enum class compaction_obstacle : std::uint8_t {
+  none = 0,             ///< No compaction is due, or it advances.
+  no_durable_index = 1, ///< The state machine reports no durable index, and there is no newer checkpoint.
+  machine_lags = 2,     ///< The state machine does not hold the next entries durably yet.
+  hold = 3,             ///< An actor or a reader at the HTTP port retains the entries.
+  follower = 4,         ///< A follower lacks the entries, and they fit into `log_tail_bytes_max`.
+  snapshot = 5,         ///< A peer receives a snapshot, and needs the entries after it.
+  write_failed = 6,     ///< The last write of the compaction has failed. The replica repeats it.
+};
+
+std::string_view to_string(compaction_obstacle x) noexcept;
+
+/// State of a peer, as its leader knows it.
+struct peer_status {
+  node_id peer;
+  log_index match;                         ///< Last entry that is known to match.
+  log_index next;                          ///< Next entry to send.
+  bool recently_active = false;            ///< True if the peer has answered recently.
+  std::chrono::milliseconds silent_for{0}; ///< Time since the peer's last answer. 0: not known in an idle partition.
+  std::uint64_t lag = 0; ///< Entries that the peer lacks. Before its first answer: those of this term.
+  catch_up_state state = catch_up_state::probing;       ///< State of the replication.
+  snapshot_progress snapshot = snapshot_progress::none; ///< State of the snapshot transfer.
+  std::uint64_t snapshot_bytes = 0;                     ///< Sent bytes of the current snapshot.
+  std::string name = {};                                ///< Name of the peer. Empty: not known.
+  std::string problem = {}; ///< Why its snapshot waits or has failed, or why it gets no entries. Empty: no known cause.
+  bool quarantined = false; ///< True if the peer has reported that its log may lack acknowledged entries.
+  bool votes = false;       ///< True if the peer is a voter in the group's own configuration.
+  /// Time for which the peer has lacked entries, while neither `match` nor `snapshot_bytes` has advanced.
+  std::chrono::milliseconds stalled_for{0};
+};
+
+/// Load of a partition.
+struct partition_load {
+  std::uint64_t uncommitted_entries = 0;        ///< On a leader: entries in the proposal queue.
+  std::uint64_t uncommitted_bytes = 0;          ///< On a leader: bytes in the proposal queue.
+  std::uint64_t wal_queue_entries = 0;          ///< Entries on their way to this node's disk.
+  std::uint64_t wal_queue_bytes = 0;            ///< Bytes on their way to this node's disk.
+  std::uint64_t waiting_reads = 0;              ///< Reads that wait for a confirmation.
+  double operations_per_second = 0;             ///< Entries committed for callers of this node, last 10 s.
+  std::chrono::microseconds commit_wait_p50{0}; ///< Median time from proposal to answer, last 10 s; error up to 50 %.
+  std::chrono::microseconds commit_wait_p99{0}; ///< The same, 99th percentile.
+  bool disk_stalled = false; ///< True if writes exceed `disk_stall_timeout`. The node then avoids leadership.
+  /// True if the state machine exceeds `machine_stall_timeout`. The node then avoids leadership.
+  bool machine_stalled = false;
+};
+
+struct partition_status {
+  partition_id partition;
+  raft_role role = raft_role::follower;
+  raft_term term;                      ///< Current term.
+  node_info leader;                    ///< Leader, if known. Id 0: unknown.
+  log_index first;                     ///< First entry in the log.
+  log_index kept;                      ///< Index of the stored state of the library. A restart delivers later entries.
+  std::uint64_t holds = 0;             ///< Number of owners that retain entries.
+  log_index last;                      ///< Last entry in the log.
+  log_index commit;                    ///< Last committed entry that this node knows.
+  log_index applied;                   ///< Last entry applied on this node.
+  std::uint64_t waiting_proposals = 0; ///< Unanswered proposals.
+  std::uint64_t pending_tickets = 0;   ///< Manual proposals without a decision, as applied on this node.
+  std::uint64_t sessions = 0;          ///< Client sessions with remembered answers, including expired ones.
+  std::uint64_t counted_sessions = 0;  ///< Sessions that cannot make room. The limit is `counted_sessions_max`.
+  log_index checkpoint;                ///< Index of the last checkpoint applied on this node.
+  bool ready = false;                  ///< True if this node leads and accepts proposals.
+  bool votes = false;                  ///< True if this replica, with this disk, is a voter in its own configuration.
+  bool restored = false;               ///< True if everything that was committed at the node's start is delivered.
+  bool quiesced = false;               ///< True if the partition is quiescent: no heartbeats, no timers.
+  partition_load load;
+  bool snapshot_required = false; ///< True if this replica needs compacted entries, and the leader exports no state.
+  bool quarantined = false;       ///< True if the log may lack acknowledged entries. The replica then does not vote.
+  std::vector<peer_status> peers; ///< State of the peers; only on the leader.
+  std::string failure;            ///< Reason why the partition or its state machine has stopped; empty: both work.
+  std::uint64_t log_bytes = 0;    ///< Estimated size of this replica's log.
+  std::uint64_t state_bytes = 0;  ///< Size of the state, as the state machine reports it. 0: not reported.
+  status code = status::success;  ///< Another status: this node has no such replica, and `failure` has the reason.
+  std::string quarantine_reason =
+    {}; ///< Cause of the quarantine, and the condition for its end. Empty: not quarantined.
+  compaction_obstacle compaction = compaction_obstacle::none; ///< Reason why a due compaction does not advance.
+  std::chrono::milliseconds compaction_stalled_for{0};        ///< Time for which it has been due without progress.
+  /// Time for which `applied` has not advanced although it is below `commit`, or on a leader `commit` below `last`.
+  std::chrono::milliseconds stalled_for{0};
+  std::vector<node_id> voters = {}; ///< Voters of the group's own current configuration.
+  std::vector<node_id> former_voters =
+    {}; ///< During a joint configuration: the old voters, which also need a majority.
+};
+
+/// Quiescent replica without a problem: it has applied all entries.
+struct resting_replica {
+  partition_id partition;
+  node_id leader;
+  std::uint64_t log_bytes = 0;   ///< As in `partition_status`.
+  std::uint64_t state_bytes = 0; ///< As in `partition_status`.
+};
+
+struct node_status {
+  node_info self; ///< This node with its actual port.
+  std::string cluster_id;
+  std::vector<node_info> members;           ///< Members that this node knows.
+  std::vector<partition_status> partitions; ///< Requested partitions on this node.
+  std::uint64_t syncs = 0;                  ///< Syncs of the log since the start.
+  std::uint64_t group_writes = 0;           ///< Group commits since the start.
+  std::uint64_t writes = 0;                 ///< Writes of partitions in these group commits.
+  std::uint64_t queued_entries = 0;         ///< Unanswered entries proposed on this node.
+  std::uint64_t queued_bytes = 0;           ///< The same in bytes.
+  std::uint64_t wal_queue_entries = 0;      ///< Entries on their way to the disk.
+  std::uint64_t wal_queue_bytes = 0;        ///< The same in bytes.
+  hlc_timestamp clock;                      ///< Clock of this node, from which it takes the tickets.
+  bool maintenance = false;                 ///< True if this node knows that it is in maintenance.
+  std::vector<node_id> disconnected;        ///< Members to which this node has no connection.
+  /// One sentence for each disconnected member that runs, but refuses this node or is refused by it.
+  std::vector<std::string> refusals = {};
+  /// True if a member knows another start of this node's disk. This process then takes no part in its cluster any longer.
+  bool superseded = false;
+  /// Work without progress, the oldest first; at most 64. Only the leader of partition 0 reports it.
+  std::vector<stalled_work> stalled = {};
+  std::vector<resting_replica> resting = {}; ///< Only with `get_status::brief`, ascending.
+  std::string version = {};                  ///< Release of the library, for example "0.1.0".
+  std::uint64_t descriptors = 0;             ///< Open file descriptors of the process.
+  std::uint64_t descriptors_max = 0;         ///< Their limit. 0: unknown.
+  std::int64_t certificate_seconds = 0;      ///< Whole life of the node's certificate. 0: it has none.
+  std::int64_t certificate_seconds_left = 0; ///< Rest of this life. Negative: the certificate has expired.
+  std::uint64_t disk_bytes = 0;              ///< Size of the log's file system. 0: unknown.
+  std::uint64_t disk_free_bytes = 0;         ///< Free space of that file system.
+  /// True if the disk of the log or of the state machine has less room than `disk_reserve_bytes`. The node then refuses
+  /// proposals with `status::disk_full`.
+  bool disk_full = false;
+  std::string disk_shortage = {}; ///< With `disk_full`: one sentence with the directory, its room and the reserve.
+  /// Reason why the log refuses all writes until a restart of the node. Empty: it works, or only waits for space.
+  std::string log_failure = {};
+};
+
+// -- the diagnosis ----------------------------------------------------------------------------------------------------
+
+/// Kind of a problem. The values are part of the wire format.
+enum class finding_code : std::uint8_t {
+  no_cluster,             ///< The node is no member of a running cluster yet.
+  connection_refused,     ///< Two nodes run, and one refuses the other.
+  no_majority,            ///< Too many voters of a partition are down.
+  no_leader,              ///< Most voters of a partition run, but none leads.
+  writes_stalled,         ///< A leader has committed nothing for 30 s, although entries wait.
+  replica_stopped,        ///< A replica or its state machine has stopped.
+  log_failed,             ///< The log of a node refuses all writes until a restart.
+  disk_full,              ///< A node refuses proposals, because its disk is nearly full.
+  disk_slow,              ///< Writes exceed `disk_stall_timeout`.
+  machine_stalled,        ///< A state machine exceeds `machine_stall_timeout`.
+  snapshot_unavailable,   ///< A replica needs a snapshot, and the leader's state machine exports none.
+  member_superseded,      ///< A process runs on an old copy of a disk.
+  member_unknown,         ///< A member is missing in the roster of another one.
+  link_down,              ///< Two members run without a connection between them.
+  member_down,            ///< No member reaches this one.
+  member_silent,          ///< A member is connected, but has not answered in time.
+  member_empty,           ///< A member runs with a new disk that the cluster has not accepted yet.
+  few_voters,             ///< The next failure stops all writes, or the replication factor is not reached.
+  replica_quarantined,    ///< A log may lack acknowledged entries, so its replica does not vote.
+  replica_stalled,        ///< A replica has received or applied nothing for 30 s, although entries wait.
+  replica_behind,         ///< A replica advances, but lacks entries that were committed seconds ago.
+  operation_stalled,      ///< A change of partitions, replicas or members has not advanced for 30 s.
+  compaction_stalled,     ///< A due compaction has not advanced for 30 s.
+  disk_near_limit,        ///< 80 % of a disk are used.
+  sessions_near_limit,    ///< 80 % of a partition's sessions are in use.
+  descriptors_near_limit, ///< 80 % of a process's file descriptors are open.
+  certificate_near_end,   ///< 80 % of the life of a node's certificate have passed.
+  cluster_near_limit,     ///< The cluster has 80 % of the maximum members or partitions.
+  member_joining,         ///< A member catches up, and does not vote yet.
+  member_in_maintenance,  ///< A member leads no partition until its maintenance ends.
+  upgrade_in_progress,    ///< The members have different releases.
+};
+
+/// Number of values of `finding_code`.
+inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::upgrade_in_progress) + 1;
+
+std::string_view to_string(finding_code x) noexcept;
+
+enum class finding_severity : std::uint8_t {
+  notice,   ///< A planned state that must end at some time.
+  warning,  ///< Writes succeed, but the cluster tolerates less, or approaches a limit.
+  critical, ///< Writes fail, or a part of the cluster is out of service until an operator acts.
+};
+
+std::string_view to_string(finding_severity x) noexcept;
+
+/// Returns the severity of all findings with this code.
+finding_severity severity_of(finding_code x) noexcept;
+
+/// One problem of the cluster.
+struct finding {
+  finding_code code = finding_code::no_cluster;
+  finding_severity severity = finding_severity::critical;
+  node_id node;                         ///< Node with the problem. 0: several nodes, or the cluster.
+  std::vector<partition_id> partitions; ///< Partitions with the problem, ascending. Empty: it concerns no single ones.
+  std::string text;                     ///< The problem and its cause, for the user.
+  std::string remedy;                   ///< The next step, for the user.
+};
+
+enum class member_health : std::uint8_t {
+  up,     ///< It has sent its state.
+  silent, ///< It has not sent its state, but still counts as alive.
+  empty,  ///< It runs with a new disk that the cluster has not accepted yet.
+  down,   ///< The failure detector misses it, or no member has a connection to it.
+};
+
+std::string_view to_string(member_health x) noexcept;
+
+struct member_diagnosis {
+  node_id node;
+  member_health health = member_health::down;
+};
+
+/// State of a partition, the worst last.
+enum class partition_health : std::uint8_t {
+  good,        ///< It takes writes.
+  idle,        ///< The same, and it is quiescent.
+  changing,    ///< Keys or replicas move.
+  lagging,     ///< A replica is behind.
+  failed,      ///< A replica has stopped.
+  stalled,     ///< It has a leader, but takes no writes.
+  no_leader,   ///< Most voters run, but none leads.
+  no_majority, ///< Too many voters are down.
+};
+
+std::string_view to_string(partition_health x) noexcept;
+
+constexpr bool takes_writes(partition_health x) noexcept {
+  return x < partition_health::stalled;
+}
+
+struct partition_diagnosis {
+  partition_id partition;
+  partition_health health = partition_health::no_leader;
+  node_id leader;              ///< 0: none.
+  std::vector<node_id> voters; ///< Ascending.
+  std::string obstacle;        ///< Why the replica on the asked node cannot serve. Empty: it can, or the node has none.
+};
+
+/// Answer to the question whether each partition keeps a caught-up majority without some nodes.
+struct stop_verdict {
+  bool safe = false;                    ///< True if each partition does. False also without the question.
+  std::vector<partition_id> partitions; ///< Partitions that do not, ascending.
+  std::string reason;                   ///< The voters that would be missing, and why. Empty if it is safe.
+};
+
+/// Asks all members for their state, and judges it. The answer waits 1.5 s for a silent member, and 1 ms more for each
+/// partition, up to 10 s. With `without`, the node may ask twice, a second apart.
+struct get_diagnosis {
+  std::vector<node_id> without =
+    {};                 ///< Nodes for `diagnosis::without`, at most `members_max`. Empty: no such question.
+  bool departs = false; ///< True if these nodes leave their groups. False: they stop, and remain voters.
+  std::chrono::milliseconds age_max{0}; ///< Maximum age of an earlier answer that may be repeated. Not with `without`.
+};
+
+struct diagnosis {
+  node_id node;                                ///< Node that has asked the members. It may be the one that is cut off.
+  std::vector<finding> findings;               ///< The most severe first. Empty: all is well.
+  std::vector<member_diagnosis> members;       ///< Ascending by id. Empty: the node is in no cluster yet.
+  std::vector<partition_diagnosis> partitions; ///< Ascending, with partition 0.
+  std::string obstacle;                        ///< Why this node cannot serve, apart from its replicas. Empty: it can.
+  stop_verdict without;
+
+  /// True if the node is a voter, and each of its replicas has a leader and has caught up.
+  [[nodiscard]] bool is_ready() const noexcept;
+
+  /// True if each partition takes writes.
+  [[nodiscard]] bool takes_writes() const noexcept;
+};
+
+/// Returns for example "partitions 1 to 4 and 7". `ids` ascend. After 8 ranges, the text only counts.
+std::string partitions_text(const std::vector<partition_id>& ids);
+
+} // namespace kommander
