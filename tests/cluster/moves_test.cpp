@@ -420,6 +420,5 @@ CAF_TEST(a pending change of partition 0 is answered when its node stops) {
   x.nodes->scheduler.run_for(50ms);
   CAF_CHECK(!answer->done());
   CAF_CHECK(x.nodes->stop(other).code == status::success);
-  CAF_MESSAGE(x.nodes->await(answer).reason);
   CAF_CHECK_EQUAL(x.nodes->await(answer).code, status::replication_failed);
 }

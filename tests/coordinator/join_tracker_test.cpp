@@ -85,7 +85,7 @@ CAF_TEST(a voter of the roster still catches up until it votes in all its partit
   x.role(member_role::voter, false);
   CAF_CHECK(x.is_busy() && x.take_news()->phase == join_phase::catching_up);
   x.answered({status::success, {}, {}, 0, 0, join_tracker::idle_max, "partition 2 has no leader"});
-  CAF_CHECK_EQUAL(x.take_news()->trouble, "partition 2 has no leader");
+  CAF_CHECK(x.take_news()->trouble == "partition 2 has no leader");
   x.role(member_role::voter, true);
   CAF_CHECK(x.take_news()->phase == join_phase::voter);
   x.role(member_role::voter, false); // a new partition

@@ -99,7 +99,7 @@ CAF_TEST(a leave names the partition that does not release the member) {
   CAF_CHECK_EQUAL(x.text(),
                   "30 s: the leave of node 3 waits: partition 2 does not change its members: it has no known leader");
   CAF_CHECK(x.watch.open_work().at(0).kind == work_kind::leave);
-  CAF_CHECK_EQUAL(x.watch.open_work().at(0).partition, partition_id{2});
+  CAF_CHECK(x.watch.open_work().at(0).partition == partition_id{2});
   x.commit(step_of(member_step::remove, 3));
   x.reach(x.goal_of(2));
   CAF_CHECK_EQUAL(x.text(), "");
@@ -120,7 +120,7 @@ CAF_TEST(a move of a replica names its new node and ends when it has settled) {
   }
   CAF_CHECK_EQUAL(x.text(), "30 s: the change of the replicas of partition 1 waits: in partition 1, node 2 waits for "
                             "a snapshot");
-  CAF_CHECK_EQUAL(x.watch.open_work().at(0).node, node_id{2});
+  CAF_CHECK(x.watch.open_work().at(0).node == node_id{2});
   step(placement_phase::switching);
   step(placement_phase::settled);
   x.reach(goal); // late
