@@ -19,8 +19,9 @@ constexpr std::uint64_t memory_mebibytes_max = 512;
 
 constexpr std::uint64_t descriptors_max = 200;
 
-/// Files of the log are released when they are twice as large as the entries that remain.
-constexpr std::uint64_t log_mebibytes_max = 640;
+/// The files may be twice as large as the entries: 256 MiB for followers, and 64 MiB until the next compaction. Two more
+/// files of 64 MiB are in preparation or partly used.
+constexpr std::uint64_t log_mebibytes_max = 2 * (256 + 64) + 2 * 64;
 
 /// The store has each value, its latest changes, a snapshot that arrives, and files that RocksDB has not merged yet.
 constexpr std::uint64_t store_factor_max = 5;
