@@ -379,7 +379,8 @@ CAF_TEST(a value of the configuration file is read as it is written or refused) 
   CAF_CHECK_EQUAL(read.heartbeat_interval.count(), 100);
   CAF_CHECK_EQUAL(read.wal_writers, 10u);
   for (const std::string number : {"-1", "99999999999999999999999"})
-    refused({"--wal-adapter", "memory", "--snapshot-bytes-max=" + number}, {"--snapshot-bytes-max", number});
+    refused({"--wal-adapter", "memory", "--snapshot-bytes-per-second=" + number},
+            {"--snapshot-bytes-per-second", number});
 }
 
 CAF_TEST(the errors for a configuration file of the library name the remedy) {

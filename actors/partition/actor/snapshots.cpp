@@ -247,7 +247,9 @@ void partition_impl::note_heartbeat(const heartbeat& beat) {
 void partition_impl::describe_snapshot(node_id peer, peer_status& result) {
   if (!core_.needs_snapshot(peer))
     return;
-  if (turns_.waits(peer))
+  const auto& sessions = core_.snapshots_sent();
+  if (turns_.waits(peer)
+      || (sessions.session_of(peer) == 0 && sessions.size() >= parts_.options.snapshots.sessions_max))
     result.problem = "its snapshot waits for others: the leader's node sends at most snapshot_sessions_max ("
                      + std::to_string(parts_.options.snapshots.sessions_max) + ") at a time";
   else if (!exports())
