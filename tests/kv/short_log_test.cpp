@@ -57,6 +57,12 @@ struct nodes_with_files {
     return nodes.await(nodes.ask<partition_status>(nodes.node(number), get_partition_status{one}));
   }
 
+  /// Starts a node when the state machine of its last start has closed the store.
+  void start(std::size_t number) {
+    all.nodes.scheduler.settle();
+    all.start(number);
+  }
+
   void pass(std::chrono::seconds span) {
     all.nodes.scheduler.run_until([] { return false; }, span);
   }
@@ -83,13 +89,13 @@ CAF_TEST(a node with a short log elects no leader with a node that was away) {
     nodes.crash(intact);
     nodes.crash(shortened);
     cluster.set_back(shortened, has_sign);
-    cluster.all.start(shortened);
-    cluster.all.start(away);
+    cluster.start(shortened);
+    cluster.start(away);
     cluster.pass(10s);
     auto waiting = cluster.status_of(shortened);
     CAF_CHECK(waiting.quarantined && !waiting.leader.id && !cluster.status_of(away).leader.id);
     CAF_CHECK(has(waiting.quarantine_reason, has_sign ? "has lost its end" : "the state machine holds entries"));
-    cluster.all.start(intact);
+    cluster.start(intact);
     nodes.wait_until([&] { return !cluster.status_of(shortened).quarantined; }, "the quarantine ends");
     nodes.crash(intact);
     cluster.put("later", 5);
@@ -105,6 +111,7 @@ CAF_TEST(a single node with a short log serves nothing until a recovery and then
     cluster.remember(1);
     cluster.put("lost", 20);
     nodes.stop(1);
+    nodes.scheduler.settle();
     cluster.set_back(1, has_sign);
     if (auto started = nodes.start(1); has_sign) {
       CAF_CHECK(!started && has(started.error().message, "recover --force"));
@@ -113,14 +120,14 @@ CAF_TEST(a single node with a short log serves nothing until a recovery and then
       nodes.stop(1);
     }
     CAF_REQUIRE(recover_offline(cluster.log_of(1), {node_id{1}, {}, "the end of the log is lost", true}));
-    cluster.all.start(1);
+    cluster.start(1);
     cluster.put("later", 5);
     CAF_CHECK_EQUAL(cluster.keys(), 26u);
     nodes.stop(1);
-    cluster.all.start(1);
+    cluster.start(1);
     // A new member gets the entries that only the store has.
     auto second = nodes.add_node();
-    cluster.all.start(second);
+    cluster.start(second);
     CAF_REQUIRE(nodes.call(second, join{}));
     CAF_REQUIRE(nodes.call(1, leave_cluster()));
     nodes.stop(1);
