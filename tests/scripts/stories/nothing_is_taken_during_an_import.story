@@ -34,7 +34,10 @@
   3 writes #3: whole_log=4/1
   3->1 append_reply term=1 accepted=4
   3->1 snapshot_reply term=1 session=1 installed=4
+# After the import, the follower may campaign again. The next heartbeat ends that.
 > silently heal
 > quietly run 300
+  3 is pre_candidate term=1 vote=1
+    3 is follower term=1 vote=1 leader=1
 > state 3
   3 is follower term=1 vote=1 leader=1 last=4/1 durable=4 commit=4 applied=4
