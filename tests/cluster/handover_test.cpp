@@ -156,10 +156,6 @@ CAF_TEST(a node without answers still stops) {
   auto leader = cluster.leader_of(p);
   cluster.network->isolate(node_id{leader});
   CAF_CHECK(cluster.stop(leader).code == status::success);
-  cluster.heal();
-  cluster.start_all();
-  cluster.propose_surely(p, "after");
-  cluster.check_replicas();
 }
 
 // -- while leadership is handed over ----------------------------------------------------------------------------------

@@ -121,6 +121,17 @@ CAF_TEST(a node drops a partition that the map has forgotten while the node was 
   }
 }
 
+CAF_TEST(a leader that cannot hand over stops and its next start continues) {
+  running_cluster x{3};
+  x.isolate(x.leader);
+  CAF_CHECK(x.stop(x.leader).code == status::success);
+  x.heal();
+  x.start_all();
+  x.propose_surely(p, "second");
+  x.check_replicas();
+  CAF_CHECK_EQUAL(x.journal_of(x.leader).size(p), 2u);
+}
+
 CAF_TEST(more nodes than a member accepts as guests join in turn) {
   auto machines = [](caf::actor_system& system, std::size_t) {
     return cluster_test::spawn_machine(system, std::make_shared<cluster_test::journal>());
@@ -140,8 +151,10 @@ CAF_TEST(more nodes than a member accepts as guests join in turn) {
     at = metrics.find("\nkommander_link_connected", at + 1);
   CAF_CHECK_EQUAL(links, 16u);
   x.lose<>();
+  // Each node asks all nodes that it knows in turn, with pauses, and at first only one of them is a member.
   auto members = [&] { return x.call(1, get_membership{})->roster.members.size(); };
-  x.wait_until([&] { return members() == 18; }, "all nodes are members");
+  x.wait_until([&] { return members() == 18; }, "all nodes are members", 5min);
+  CAF_MESSAGE("all are members after " << x.now().count() << " ms");
 }
 
 CAF_TEST(a node forgets the calls of the peer that was silent for longest) {

@@ -191,9 +191,9 @@ CAF_TEST(a chain through an authority between is followed) {
   CAF_CHECK(together.open());
 }
 
-CAF_TEST(a chain of more than eight authorities between is refused) {
+CAF_TEST(a chain of nine certificates is refused and one of eight is followed) {
   auto to = load(accepting, settings_of(accepting, "accepting"));
-  for (auto steps : {9, 8}) {
+  for (auto steps : {8, 7}) {
     certificate_request between;
     between.authority = true;
     between.names.clear();
@@ -208,7 +208,11 @@ CAF_TEST(a chain of more than eight authorities between is refused) {
     auto own = issue_for(dialing);
     auto settings = settings_of(dialing, "dialing", own);
     write_text(settings.certificate_file, own.certificate_text() + text);
-    CAF_CHECK_EQUAL(pair(*load(dialing, settings), *to).open(), steps == 8);
+    auto from = tls_factory::load(settings, dialing.demands, dialing.admits_clients);
+    if (steps == 8)
+      CAF_CHECK(!from && contains(from.error().message, "a chain of more than 8 certificates"));
+    else
+      CAF_CHECK(from && pair(**from, *to).open());
   }
 }
 
