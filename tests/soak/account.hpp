@@ -44,7 +44,7 @@ public:
   /// Takes the answer to the last write.
   void end(kommander::proposal_outcome answer);
 
-  /// Takes the next changes after `latest`, from a read that began after the last answer. Empty: there are no more.
+  /// Takes the next changes after `latest`, from a read that began after the last answer. Empty: there are none.
   void take(const std::vector<kv::item>& changes);
 
   /// True if the changes have not shown an acknowledged write yet.

@@ -37,7 +37,7 @@ std::vector<std::string> life::live() {
   try {
     go_through({"first start", &life::found_cluster});
     for (auto is_first = true; is_first || watch_.now() < run_.duration; is_first = false) {
-      if (!is_first)
+      if (!is_first && watch_.now() + 5min < run_.duration) // otherwise the last comparison follows soon
         compare_everything();
       for (const auto& next : round())
         if (is_first || watch_.now() < run_.duration)

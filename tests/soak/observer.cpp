@@ -113,11 +113,11 @@ void observer::look() {
   look_at_processes();
   look_at_replicas();
   for (const auto& each : clients_.writers()) {
-    subject who{"the writer of " + each.prefix(), each.partition(), {}};
+    subject watched{"the writer of " + each.prefix(), each.partition(), {}};
     if (auto figures = each.count(); figures.rests)
-      stalls_.rests(who);
+      stalls_.rests(watched);
     else
-      stalls_.waits(who, figures.latest.value() + figures.acknowledged, now());
+      stalls_.waits(watched, figures.latest.value() + figures.acknowledged, now());
   }
   // The nodes take turns, because an operator may ask any of them.
   if (auto nodes = place_.nodes().started(); !nodes.empty()) {
@@ -157,13 +157,13 @@ void observer::look_at_replicas() {
             snapshot_bytes_[replica_of(x.partition, other)] = peer.snapshot_bytes;
     }
   }
-  for (const auto& [who, index] : applied_) {
-    if (index < committed_[who.partition])
-      stalls_.waits(who, index.value() + snapshot_bytes_[who], now());
+  for (const auto& [watched, index] : applied_) {
+    if (index < committed_[watched.partition])
+      stalls_.waits(watched, index.value() + snapshot_bytes_[watched], now());
     else
-      stalls_.rests(who);
+      stalls_.rests(watched);
     auto& largest = peaks_["MiB of a snapshot"].value;
-    largest = std::max(largest, snapshot_bytes_[who] / mebibyte);
+    largest = std::max(largest, snapshot_bytes_[watched] / mebibyte);
   }
 }
 
@@ -204,8 +204,9 @@ std::string observer::describe() const {
   } catch (const std::exception& violation) {
     text += fmt::format("  {}\n", violation.what());
   }
-  for (const auto& [who, index] : applied_)
-    text += fmt::format("  {}: applied {} of {}\n", who.name, index.value(), committed_.at(who.partition).value());
+  for (const auto& [watched, index] : applied_)
+    text +=
+      fmt::format("  {}: applied {} of {}\n", watched.name, index.value(), committed_.at(watched.partition).value());
   return text;
 }
 

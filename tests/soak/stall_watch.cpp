@@ -18,30 +18,30 @@ bool can_explain_a_stall(const finding& x) {
   return x.severity != kommander::finding_severity::notice && !harmless.contains(x.code);
 }
 
-bool fits(const finding& x, const subject& who, const std::set<finding_code>& causes) {
-  if (!x.partitions.empty() && std::ranges::find(x.partitions, who.partition) == x.partitions.end())
+bool fits(const finding& x, const subject& watched, const std::set<finding_code>& causes) {
+  if (!x.partitions.empty() && std::ranges::find(x.partitions, watched.partition) == x.partitions.end())
     return false;
   if (!causes.empty())
     return causes.contains(x.code);
-  return can_explain_a_stall(x) && (!x.node || !who.node || x.node == who.node);
+  return can_explain_a_stall(x) && (!x.node || !watched.node || x.node == watched.node);
 }
 
 } // namespace
 
-void stall_watch::waits(const subject& who, std::uint64_t position, moment now) {
-  if (auto known = stalls_.find(who); known == stalls_.end() || known->second.position != position)
-    stalls_[who] = {position, now, now, 0, false};
+void stall_watch::waits(const subject& watched, std::uint64_t position, moment now) {
+  if (auto known = stalls_.find(watched); known == stalls_.end() || known->second.position != position)
+    stalls_[watched] = {position, now, now, 0, false};
 }
 
-void stall_watch::rests(const subject& who) {
-  stalls_.erase(who);
+void stall_watch::rests(const subject& watched) {
+  stalls_.erase(watched);
 }
 
 std::vector<std::string> stall_watch::judge(const std::vector<finding>& findings, const std::set<finding_code>& causes,
                                             moment now) {
   std::vector<std::string> silent;
   for (auto& each : stalls_) {
-    auto& [who, state] = each;
+    auto& [watched, state] = each;
     if (std::ranges::any_of(findings, [&](const finding& x) { return fits(x, each.first, causes); })) {
       state.silent_since = now;
       state.silent_answers = 0;
@@ -49,7 +49,7 @@ std::vector<std::string> stall_watch::judge(const std::vector<finding>& findings
         ++explained_;
     } else if (now - state.silent_since >= promised && ++state.silent_answers >= silent_answers_min
                && now - state.silent_since >= promised + slack) {
-      silent.push_back(who.name + " has not advanced for " + std::to_string((now - state.since).count() / 1000)
+      silent.push_back(watched.name + " has not advanced for " + std::to_string((now - state.since).count() / 1000)
                        + " s, and no finding names the cause");
       state.silent_since = now;
       state.silent_answers = 0;

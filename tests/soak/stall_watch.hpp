@@ -29,10 +29,10 @@ public:
   static constexpr int silent_answers_min = 5;
 
   /// Notes a subject that has work to do. Each other `position` than the last one is progress.
-  void waits(const subject& who, std::uint64_t position, moment now);
+  void waits(const subject& watched, std::uint64_t position, moment now);
 
   /// Notes a subject without work.
-  void rests(const subject& who);
+  void rests(const subject& watched);
 
   /// Returns a sentence for each stall that has gone without a fitting finding for too long. `causes` has the codes that
   /// fit the present fault. Empty: each finding fits that concerns the subject and can explain a stall.
