@@ -35,6 +35,15 @@ bool is_last_word(const node_verdict& verdict, bool is_unknown) noexcept {
   return verdict.code == status::disk_full && !is_unknown;
 }
 
+/// True if the key has left `from` with `application_moves_data`. Its new owner cannot recognise a repeated write.
+bool has_left_sessions(const partition_map& map, std::optional<partition_id> from, std::uint32_t key_hash) {
+  const auto* owner = map.route(key_hash);
+  return from && owner != nullptr && owner->id != *from
+         && std::ranges::any_of(map.operations, [&](const operation_info& each) {
+              return each.application_moves_data && each.moving.contains(key_hash) && each.target == owner->id;
+            });
+}
+
 /// Number of requests to a node that names itself as the leader, but is not ready, before other nodes are tried.
 constexpr unsigned unready_asks_max = 3;
 
@@ -200,6 +209,12 @@ void client_core::map_answered(node_id node, const std::shared_ptr<const partiti
   if (map && map_)
     for (auto number : std::exchange(unrouted_, {})) {
       auto at = requests_.find(number);
+      const auto& request = at->second;
+      if (has_left_sessions(*map_, request.unknown_at, request.what.key_hash)) {
+        end(at, status::session_expired,
+            "the key has moved without its sessions, so the outcome of the write is unknown");
+        continue;
+      }
       route(number, at->second);
       if (!at->second.partition)
         end(at, status::unknown_partition, "no partition owns the key");
@@ -358,8 +373,10 @@ void client_core::failed(request_number number, open_request& request, node_id n
   request.trouble = verdict;
   auto is_leader_new = verdict.leader && !nodes_.contains(verdict.leader); // the roster has its address
   wants_map_ = wants_map_ || verdict.code == status::not_hosted || is_leader_new;
-  if (what == remedy::repeat && request.what.is_write)
+  if (what == remedy::repeat && request.what.is_write) {
     request.is_unknown = true;
+    request.unknown_at = request.partition;
+  }
   auto& queue = queues_[*request.partition];
   if (what == remedy::look_at_map) {
     // The write was not applied. If it kept its number, it would block its session while its key moves.
@@ -438,6 +455,10 @@ void client_core::expired(request_map::iterator at) {
 
 void client_core::end(request_map::iterator at, status code, std::string reason, node_id node) {
   auto& request = at->second;
+  if (request.is_unknown && outcome(code) == proposal_outcome::not_applied) {
+    reason = "an earlier attempt may have been applied, and the last one was refused: " + reason;
+    code = status::replication_failed;
+  }
   end_attempt(at->first, request);
   if (request.session.client)
     sessions_.ended(request.session);

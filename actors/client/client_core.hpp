@@ -151,10 +151,11 @@ private:
     std::uint64_t attempt = 0;
     node_id node; ///< Node of the running attempt. 0: none.
     time_point sent{};
-    node_id silent;          ///< Last node that has not answered in time. 0: none.
-    unsigned silences = 0;   ///< Number of attempts without an answer in time.
-    bool is_unknown = false; ///< True if an earlier attempt may have been applied.
-    node_verdict trouble;    ///< Last failure. `success`: none.
+    node_id silent;                              ///< Last node that has not answered in time. 0: none.
+    unsigned silences = 0;                       ///< Number of attempts without an answer in time.
+    bool is_unknown = false;                     ///< True if an earlier attempt may have been applied.
+    std::optional<partition_id> unknown_at = {}; ///< Partition of the last such attempt.
+    node_verdict trouble;                        ///< Last failure. `success`: none.
   };
 
   struct partition_queue {

@@ -163,7 +163,7 @@ public:
     for (auto& [number, change] : std::exchange(proposed_, {}))
       change.promise.deliver(refusal(status::replication_failed, "this node has stopped; the change may continue"));
     for (auto& caller : std::exchange(waiting_, {}))
-      caller.promise.deliver(refusal(status::stopping, "this node is stopping"));
+      caller.promise.deliver(refusal(status::replication_failed, "this node has stopped; the operation continues"));
     parts_.caller = node_caller_actor{};
   }
 

@@ -143,8 +143,6 @@ private:
     round_->missing = asked.size();
     for (auto id : asked)
       ask_node(get_status{{}, id, is_brief}, id == self ? milliseconds{0} : limit, [=, this](node_status* status) {
-        if (status == nullptr && id == self)
-          return refuse_all();
         if (status != nullptr)
           round_->facts.statuses.emplace(id, std::move(*status));
         if (--round_->missing == 0)
@@ -155,6 +153,10 @@ private:
   void end_round() {
     auto round = std::move(*round_);
     round_.reset();
+    if (!round.facts.statuses.contains(round.facts.members.self.id)) { // too many requests for it are open
+      refuse(round.callers, {status::proposal_queue_full, "this node is too busy to report its state; ask again"});
+      return continue_rounds();
+    }
     auto found = diagnose(round.facts);
     if (!round.facts.asked_all && has_problem(found))
       return begin_round(true);
@@ -200,9 +202,12 @@ private:
     if (round_)
       std::ranges::move(round_->callers, std::back_inserter(all));
     round_.reset();
-    node_ = nullptr;
-    for (auto& caller : all)
-      caller.promise.deliver(error_of({status::stopping, "this node is stopping"}));
+    refuse(all, {status::stopping, "this node is stopping"});
+  }
+
+  static void refuse(std::vector<diagnosis_caller>& callers, const failure& why) {
+    for (auto& caller : callers)
+      caller.promise.deliver(error_of(why));
   }
 
   caf::weak_actor_ptr node_;

@@ -86,6 +86,8 @@ stall_cause cause_of(const cluster_view& view, const partition_view& partition, 
     return {"it has no connection to the leader " + view.name_of(partition.leader), "Repair the network between them."};
   if (auto why = view.inability_of(partition, peer.peer); !why.empty())
     return {"the node " + why, "Correct what the other findings and the log of this node name."};
+  if (status != nullptr && status->quarantined)
+    return {"the replica is quarantined", "See the finding about its quarantine."};
   if (!peer.problem.empty())
     return {peer.problem, "Correct this cause. The logs of this node and of the leader have the details."};
   if (peer.state == catch_up_state::saturated || (status != nullptr && status->load.disk_stalled))
@@ -165,10 +167,14 @@ void find_in_replica(const cluster_view& view, node_id node, const partition_sta
               + (waits_for_room ? "the disk is full." : "the entries cannot be read, or wait for an export or import."),
             "The log of this node names the error.");
   if (replica.quarantined)
-    out.add(finding_code::replica_quarantined, node, id,
-            where + ": the log may lack acknowledged entries, so the replica does not vote"
-              + (replica.quarantine_reason.empty() ? "." : ": " + without_number(replica.quarantine_reason, id)),
-            "Start all other voters, and keep them running until it votes again.");
+    out.add(
+      finding_code::replica_quarantined, node, id,
+      where + ": the log may lack acknowledged entries, so the replica does not vote"
+        + (replica.quarantine_reason.empty() ? "." : ": " + without_number(replica.quarantine_reason, id)),
+      std::ranges::all_of(replica.voters, [&](node_id x) { return view.facts.map.roster.find(x) != nullptr; })
+        ? "Start all other voters, and keep them running until it votes again."
+        : "Some voters that it knows have left the cluster. If it waits for them, stop this node, delete its log and "
+          "its state, and start it again.");
   if (replica.role == raft_role::leader && is_near(replica.counted_sessions, counted_sessions_max))
     out.add(finding_code::sessions_near_limit, {}, id,
             "{has|have} used 80 % of the " + std::to_string(counted_sessions_max) + " sessions that count from 1.",

@@ -95,14 +95,15 @@ private:
   }
 
   bool keeps_majority(const partition_view& partition, const std::vector<node_id>& voters) {
-    std::size_t able = 0;
+    std::vector<node_id> able;
+    std::size_t moved = 0;
     std::size_t size = voters.size();
     auto spare = departs_ ? spare_members(partition) : 0;
     std::map<node_id, std::string> missing;
     for (auto voter : voters) {
       if (is_gone(voter) && departs_ && spare > 0) { // its replica moves before it goes
         --spare;
-        ++able;
+        ++moved;
       } else if (is_gone(voter)) {
         size -= departs_ ? 1 : 0;
         if (std::ranges::count(gone_, voter) == 0)
@@ -110,12 +111,28 @@ private:
       } else if (auto why = shortfall_of(view_, partition, voter); !why.empty()) {
         missing[voter] = std::move(why);
       } else {
-        ++able;
+        able.push_back(voter);
       }
     }
-    if (2 * able <= size)
+    auto keeps = 2 * (reach_of(able, missing) + moved) > size;
+    if (!keeps)
       missing_.merge(missing);
-    return 2 * able > size;
+    return keeps;
+  }
+
+  /// Returns the largest number of these voters that one of them reaches as their leader. Notes the cuts in `missing`.
+  std::size_t reach_of(const std::vector<node_id>& voters, std::map<node_id, std::string>& missing) const {
+    std::size_t most = 0;
+    for (auto leader : voters) {
+      std::size_t reached = 0;
+      for (auto voter : voters)
+        if (!view_.are_cut(leader, voter))
+          ++reached;
+        else if (leader < voter)
+          missing[leader] = "has no connection to " + view_.name_of(voter);
+      most = std::max(most, reached);
+    }
+    return most;
   }
 
   [[nodiscard]] std::string causes() const {

@@ -80,7 +80,7 @@ private:
     raft_term term; ///< Term of the replica here.
   };
 
-  /// Removed partitions would stay for ever. The table only saves requests, so it may begin again.
+  /// Removed partitions would never leave. The table only saves requests, so it may begin again.
   remote& slot_of(partition_id partition) {
     if (known_.size() >= known_max && !known_.contains(partition))
       known_.clear();

@@ -6,7 +6,7 @@
 ///
 /// *The log has moved, or has lost its end* (`hard_state::unconfirmed`). An earlier process of this member may have given
 /// votes and acknowledgements that the log lacks, and may still run. The replica takes no part until other voters have
-/// answered it, so many that the rest has no majority, even with this member. Their nodes refuse the earlier process from
+/// answered it, until the rest has no majority, even with this member. Their nodes refuse the earlier process from
 /// then on. One of them knows each term with a leader, and has each committed entry. The replica takes the highest term, gives
 /// no vote in it, and votes only for logs that are as complete as all of theirs.
 #pragma once

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
 

@@ -91,7 +91,7 @@ struct node_card {
   /// For each of these starts, the number of times that the node has renewed the record of its start.
   std::vector<std::uint64_t> renewals = {};
   std::uint8_t format = 1; ///< Newest format of messages and records that the node's release reads.
-  known_starts known = {}; ///< Starts of the node's peers. A link shows the card again when one of them starts anew.
+  known_starts known = {}; ///< Starts of the node's peers. A link shows the card again when one of them restarts.
 
   friend bool operator==(const node_card&, const node_card&) = default;
 };

@@ -562,6 +562,27 @@ CAF_TEST(a late answer to an earlier attempt of a read is ignored) {
   CAF_CHECK(x.end().node == second.node);
 }
 
+CAF_TEST(a write that may be applied is not repeated where its key has moved without sessions) {
+  auto x = client::ready();
+  x.write(50);
+  x.answer(x.next(), status::proposal_timeout);
+  x.answer(x.next(), status::partition_moved);
+  auto map = std::make_shared<partition_map>(*two_partitions(2, 40));
+  map->operations.emplace_back().target = q;
+  map->operations.back().application_moves_data = true;
+  x.refresh(map);
+  CAF_CHECK(x.sends().empty() && x.end().code == status::session_expired);
+}
+
+CAF_TEST(a refusal after an attempt without an answer has an unknown outcome) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::replication_failed);
+  x.pass(1s);
+  x.answer(x.next(), status::payload_too_large);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+}
+
 CAF_TEST(a full disk ends a write at once unless an earlier attempt may be applied) {
   auto x = client::ready();
   x.write(5);

@@ -100,6 +100,15 @@ CAF_TEST(a follower without progress for 30 s has a finding with its cause) {
   CAF_CHECK_EQUAL(x.codes(), "member_down");
 }
 
+CAF_TEST(a quarantined replica that knows departed voters gets another remedy) {
+  healthy x;
+  x.replica(3).quarantined = true;
+  x.peer(3).stalled_for = 30s;
+  CAF_CHECK(x.says(replica_stalled, "quarantined") && x.says(replica_quarantined, "Start all other voters"));
+  x.replica(3).voters.emplace_back(9);
+  CAF_CHECK(x.says(replica_quarantined, "delete its log"));
+}
+
 CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
   healthy x;
   x.replica(2).applied = log_index{100};

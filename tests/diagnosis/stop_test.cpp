@@ -65,6 +65,14 @@ CAF_TEST(under load a voter has caught up when it has the entries of the first r
   CAF_CHECK(without(x, {2}).safe);
 }
 
+CAF_TEST(a node cannot stop while it is the only link between the others) {
+  healthy x;
+  x.node(2).disconnected = {node_id{3}};
+  CAF_CHECK(without(x, {1}).reason.ends_with(": n2 has no connection to n3"));
+  CAF_CHECK(!without(x, {1}, true).safe);
+  CAF_CHECK(without(x, {2}).safe);
+}
+
 CAF_TEST(a member that leaves already does not count) {
   healthy x{4};
   x.kill(4);

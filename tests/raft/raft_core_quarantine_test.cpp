@@ -174,7 +174,7 @@ CAF_TEST(a single voter does not lead with a log that is shorter than its state 
   }
 }
 
-CAF_TEST(an unconfirmed replica needs so many answers that the other voters have no majority with its old process) {
+CAF_TEST(an unconfirmed replica needs answers until the other voters have no majority with its old process) {
   for (auto [voters, needed] : {std::pair{1u, 0u}, {2u, 1u}, {3u, 2u}, {4u, 2u}, {5u, 3u}, {7u, 4u}}) {
     group_configuration group;
     for (std::uint64_t i = 1; i <= voters; ++i)

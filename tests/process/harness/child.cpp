@@ -82,12 +82,6 @@ child& child::operator=(child&& other) noexcept {
   return *this;
 }
 
-void child::lose_disk() const {
-  const rlimit none{0, 0};
-  if (::prlimit(pid_, RLIMIT_FSIZE, &none, nullptr) != 0)
-    throw std::runtime_error{"cannot limit the files of process " + std::to_string(pid_)};
-}
-
 child::~child() {
   kill();
 }

@@ -48,9 +48,6 @@ public:
 
   void signal(int number) const;
 
-  /// Lets all further writes to files fail, as if another host had taken the volume over.
-  void lose_disk() const;
-
   /// Sends SIGKILL and waits for the end.
   void kill();
 
