@@ -35,6 +35,7 @@ install(FILES examples/server/kommander-server.service DESTINATION lib/systemd/s
 install(FILES examples/server/server.conf DESTINATION /etc/kommander ${server})
 install(FILES examples/server/README.md examples/server/alerts.yml examples/server/dashboard.json
         DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" ${server})
+install(DIRECTORY examples/server/handbook DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" ${server})
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" RENAME copyright ${server})
 get_target_property(contains_rocksdb kommander-server KOMMANDER_STATIC_ROCKSDB)
 if(contains_rocksdb)

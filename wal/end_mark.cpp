@@ -75,6 +75,12 @@ result<done> end_mark::open(const std::string& directory, const found_log& log) 
 
 result<done> end_mark::advance(std::uint64_t written, bool is_value) {
   std::lock_guard guard{mutex_};
+  // The open files of a deleted folder still take writes, but no restart would find them.
+  if (struct statx about{}; ::statx(file_, "", AT_EMPTY_PATH, STATX_NLINK, &about) == 0
+                            && (about.stx_mask & STATX_NLINK) != 0 && about.stx_nlink == 0)
+    return failure{status::storage_failed,
+                   "the files in '" + directory_
+                     + "' were deleted while the node ran: stop it, and start it with empty folders"};
   written_ = std::max(written_, written);
   if (is_value)
     values_ = written_;

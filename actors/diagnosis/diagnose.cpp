@@ -79,6 +79,8 @@ diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& question) {
     result.partitions.push_back({partition.id, find_in_partition(view, partition, found), partition.leader,
                                  partition.voters, obstacle_of(view, partition, view.self())});
   result.findings = found.take();
+  if (const auto* own = view.status_of(view.self()); own != nullptr && own->superseded) // it cannot see its cluster
+    std::erase_if(result.findings, [](const finding& x) { return x.code != finding_code::member_superseded; });
   if (!question.without.empty())
     result.without = judge_stop(view, question);
   return result;

@@ -29,7 +29,8 @@ void find_absence(const cluster_view& view, const member_info& member, finding_l
             "When the work is done: kommanderctl maintenance off " + name);
   if (health == member_health::empty)
     return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
-                   "Keep it running. It returns by itself when a majority of the voters runs with their disks.");
+                   "Keep it running. It returns by itself when a majority of the voters runs with their disks. If most "
+                   "disks are lost, stop it, and see: kommanderctl recover --help");
   if (health == member_health::up && member.role == member_role::learner)
     return out.add(member_joining, member.id, name + " catches up, and does not vote yet.",
                    "Wait. Before you stop another node: kommanderctl can-stop NODE");
@@ -44,9 +45,9 @@ void find_absence(const cluster_view& view, const member_info& member, finding_l
   // An empty folder would delete data that a partition without a majority needs.
   auto may_replace = std::ranges::all_of(view.partitions, &partition_view::has_majority);
   out.add(member_down, member.id, name + " is down, or the network to it is.",
-          "If it runs, check the network and the firewalls to " + to_string(member.address)
+          "If it runs, read its log, and check the network and the firewalls to " + to_string(member.address)
             + ". Otherwise start it again."
-            + (may_replace ? " If its disk is lost, start it with an empty folder." : ""));
+            + (may_replace ? " If its disk is lost, start it with empty folders." : ""));
 }
 
 /// A pair of nodes may lose its connection although both run.
@@ -79,7 +80,9 @@ void find_in_disk(const std::string& name, node_id node, const node_status& stat
             "Repair or replace the disk, and start " + name + " again.");
   auto used = status.disk_bytes - std::min(status.disk_bytes, status.disk_free_bytes);
   if (status.disk_full)
-    out.add(disk_full, node, sentence(name + " refuses proposals, because its disk is full: " + status.disk_shortage),
+    out.add(disk_full, node,
+            sentence("The disk of " + name
+                     + " is full, so partitions that need it refuse proposals: " + status.disk_shortage),
             "Delete other files there, or enlarge the disk. Never delete files of the node. It continues by itself.");
   else if (is_near(used, status.disk_bytes))
     out.add(disk_near_limit, node,

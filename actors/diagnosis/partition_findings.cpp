@@ -55,7 +55,8 @@ void find_missing_leader(const cluster_view& view, const partition_view& partiti
             "Wait: an election takes some seconds. If it fails, see the other findings and the logs of the nodes.");
   else
     out.add(finding_code::no_leader, {}, partition.id, "{has|have} no leader: " + view.unable_voters(partition) + ".",
-            "Correct what the other findings name, and start the missing nodes. " + remedy_for_lost(view));
+            "Start the missing nodes, and correct what the other findings name, but empty no further node. If too few "
+            "replicas can be repaired, continue from an intact one: kommanderctl recover --help");
 }
 
 /// Returns true if the partition takes no writes, although it has a leader.
@@ -107,6 +108,9 @@ bool find_in_followers(const cluster_view& view, const partition_view& partition
     if (!view.is_alive(peer.peer)
         || (peer.votes && std::ranges::count(partition.led->peers, peer.peer, &peer_status::peer) > 1))
       continue; // the member has a finding, or this is its former disk
+    if (const auto* own = partition.find(peer.peer);
+        own != nullptr && own->status != nullptr && !own->status->failure.empty())
+      continue; // it has stopped, and says why
     auto where = "on " + view.name_of(peer.peer) + " ";
     if (peer.snapshot == snapshot_progress::snapshot_required) {
       out.add(
@@ -153,7 +157,11 @@ void find_in_replica(const cluster_view& view, node_id node, const partition_sta
   if (!replica.failure.empty())
     return out.add(finding_code::replica_stopped, node, id,
                    "{has|have} stopped " + where + ": " + without_number(replica.failure, id),
-                   "If this names no other remedy: correct the cause, and start the node again.");
+                   view.status_of(node)->disk_full
+                     ? "Free space on its disk. It then continues by itself."
+                     : "If this names no other remedy: correct the cause, and start the node again. Empty its log and "
+                       "its state only if kommanderctl can-stop "
+                         + view.name_of(node) + " agrees.");
   auto waits_for_room = view.status_of(node)->disk_full;
   if (replica.load.disk_stalled && !waits_for_room)
     out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",

@@ -61,7 +61,8 @@ public:
   stop_verdict judge() {
     stop_verdict result;
     for (const auto& partition : view_.partitions) {
-      auto is_affected = std::ranges::any_of(gone_, [&](node_id node) { return partition.votes(node); });
+      // A departure is often the remedy for a partition in trouble, so only the groups that it changes count.
+      auto is_affected = !departs_ || std::ranges::any_of(gone_, [&](node_id node) { return partition.votes(node); });
       auto keeps = !is_affected
                    || (keeps_majority(partition, partition.voters)
                        && (partition.former_voters.empty() || keeps_majority(partition, partition.former_voters)));

@@ -251,8 +251,8 @@ void restore(const options& line) {
                  + ".");
   std::cerr << "\nStart " << first.name << " with this log and --raft-nodename " << first.name << " --initial-cluster "
             << first.name << '@' << to_string(first.address) << ".\n"
-            << "Then start the other nodes with empty logs and --join " << first.name << '@' << to_string(first.address)
-            << ".\n";
+            << "No node may keep an old state (--kv-path). Start the other nodes with empty logs and --join "
+            << first.name << '@' << to_string(first.address) << ".\n";
 }
 
 // -- check ------------------------------------------------------------------------------------------------------------

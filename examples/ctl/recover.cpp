@@ -77,12 +77,13 @@ void print(const options& line, const recovery_report& report) {
 
 /// Prints to standard error, so that `--json` stays valid.
 void print_next_steps(const recovery_request& request, const recovery_report& report) {
-  std::cerr << "\nRecovered, with the new id " << report.cluster << ". Now start this server as before.\n"
-            << "Start all other servers as before, but with an EMPTY log. They join by themselves.\n"
-               "Do not run this command on any of them.\n";
+  std::cerr
+    << "\nRecovered, with the new id " << report.cluster << ". Now start this server as before.\n"
+    << "Start all other servers as before, but with an EMPTY log and no state (--kv-path). They join by themselves.\n"
+       "Do not run this command on any of them.\n";
   for (const auto& member : request.members)
     if (member.id != report.node)
-      std::cerr << "  delete the log of " << member.name << " at " << to_string(member.address) << '\n';
+      std::cerr << "  delete the log and the state of " << member.name << " at " << to_string(member.address) << '\n';
 }
 
 } // namespace

@@ -36,9 +36,15 @@ diagnosis diagnose(session& cluster, const get_diagnosis& question) {
   for (const auto& member : best.members)
     if (misses_some && member.node != best.node)
       others.push_back(std::async(std::launch::async, diagnosis_of, std::ref(cluster), member.node, question));
+  std::vector<finding> superseded; // such a process is the only one that knows
   for (auto& other : others)
-    if (auto found = other.get(); found && members_up(*found) > members_up(best))
-      best = *std::move(found);
+    if (auto found = other.get()) {
+      if (members_up(*found) > members_up(best))
+        std::swap(best, *found);
+      std::ranges::copy_if(found->findings, std::back_inserter(superseded),
+                           [](const finding& x) { return x.code == finding_code::member_superseded; });
+    }
+  best.findings.insert(best.findings.begin(), superseded.begin(), superseded.end());
   return best;
 }
 

@@ -123,14 +123,13 @@ CAF_TEST(a forgotten hold has a finding also when the partition rests) {
 CAF_TEST(the diagnosis returns after a burst of requests for the status) {
   virtual_cluster x{{}};
   x.start_all();
-  std::vector<pending_ptr<diagnosis>> open;
-  for (std::size_t i = 0; i < 4000; ++i) {
+  x.silence(2); // the requests stay open
+  for (std::size_t i = 0; i < 1100; ++i)
     x.ask<node_status>(x.node(1), get_status{.node = node_id{2}});
-    if (i % 500 == 0)
-      open.push_back(x.ask<diagnosis>(x.node(1), get_diagnosis{}));
-  }
-  x.wait_until([&] { return std::ranges::all_of(open, [](const auto& each) { return each->done(); }); }, "all end");
-  CAF_CHECK(std::ranges::any_of(open, [](const auto& each) { return each->error.has_value(); }));
+  x.scheduler.run_for(100ms);
+  auto refused = x.call(1, get_diagnosis{});
+  CAF_CHECK(!refused && refused.error().code == status::proposal_queue_full);
+  x.heal();
   x.scheduler.run_for(20s);
   CAF_CHECK(x.call(1, get_diagnosis{}));
 }

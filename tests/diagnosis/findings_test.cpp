@@ -78,6 +78,7 @@ CAF_TEST(a missing leader names the voters that cannot elect one) {
   x.replica(3).failure = "partition 1: the disk is broken";
   CAF_CHECK_EQUAL(x.codes(), "no_leader replica_stopped replica_quarantined");
   CAF_CHECK(x.says(no_leader, "n2 may lack entries and does not vote, n3 has a stopped replica."));
+  CAF_CHECK(x.says(no_leader, "empty no further node") && !x.says(no_leader, "--force"));
   CAF_CHECK(x.says(replica_stopped, "Partition 1 has stopped on n3: the disk is broken."));
 }
 
@@ -133,6 +134,8 @@ CAF_TEST(a learner and a superseded process are not ready) {
   CAF_CHECK(!x.judged().is_ready());
   x = healthy{};
   x.node(1).superseded = true;
+  x.kill(2); // it has cut its links, and must not advise a recovery
+  x.kill(3);
   CAF_CHECK(!x.judged().is_ready() && x.codes() == "member_superseded");
 }
 

@@ -73,6 +73,15 @@ CAF_TEST(a node cannot stop while it is the only link between the others) {
   CAF_CHECK(without(x, {2}).safe);
 }
 
+CAF_TEST(not even a learner can stop while a partition has no majority) {
+  healthy x{4};
+  x.place(2, {node_id{4}});
+  x.kill(4);
+  x.map.roster.members.emplace_back().id = node_id{5};
+  CAF_CHECK(without(x, {5}).partitions == std::vector{partition_id{2}});
+  CAF_CHECK(without(x, {5}, true).safe);
+}
+
 CAF_TEST(a member that leaves already does not count) {
   healthy x{4};
   x.kill(4);

@@ -132,6 +132,8 @@ CAF_TEST(a copy that the first member has accepted loses nothing when the old le
     servers.resume(copied);
     servers.start(second);
     CAF_CHECK(eventually([&] { return user.status(copied).superseded; }));
+    for (std::uint64_t p : {1, 2}) // the copy may lead, and the load does not know its port
+      CAF_CHECK(eventually([&] { return user.lead(first, p); }));
     user.await_progress(100);
     CAF_CHECK(clone.terminate() == ending{});
     replace_disk(servers, user, copied); // the remedy if the original is to stay

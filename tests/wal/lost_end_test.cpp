@@ -106,6 +106,19 @@ CAF_TEST(a missing newest segment is a loss after an orderly stop) {
   CAF_CHECK(contains(open(small_segments(made.path))->loss().evidence, "has lost its end"));
 }
 
+CAF_TEST(no log acknowledges a write after its folder was deleted) {
+  quiet silence;
+  for (const auto& make : makers) {
+    temporary_directory directory;
+    auto log = open(make(directory / "log"));
+    write(*log, append(1, 1, 1, 1));
+    std::filesystem::remove_all(directory / "log");
+    auto next = append(1, 2, 2, 1);
+    auto written = log->write({&next, 1});
+    CAF_CHECK(!written && written.error().code == status::storage_failed);
+  }
+}
+
 CAF_TEST(a new log ignores the mark of an earlier one) {
   for (const auto& make : makers) {
     three_moments made{make};

@@ -55,8 +55,8 @@ void partition_impl::on_durable_state(const durable_state& reply, log_index deli
     return fail(
       "the state machine of partition " + to_string(partition_) + " holds entries up to " + to_string(durable)
       + ", but this node's log begins after " + to_string(kept)
-      + " and may lack the entries in between; restore the data of the state machine, or start the node with an "
-        "empty directory if the other members are up");
+      + " and may lack the entries in between; give the state machine its data back, or start the node with an "
+        "empty directory for its log and its state, if a majority of the other replicas works");
   compaction_.machine_holds(durable);
   delivery_.skip_until(durable);
   step(machine_holds_input{jumps ? std::max(durable, core_.log().last() + 1) : durable});

@@ -85,7 +85,7 @@ struct fixture {
 CAF_TEST(a large message comes through in both directions) {
   test_node one{node_1, 0, "test", with(first_secret)};
   test_node two{node_2, 0, "test", with(first_secret)};
-  CAF_REQUIRE(join_nodes(one, two));
+  CAF_REQUIRE(join_nodes(two, one)); // node 1 dials, and must not be refused as unknown at first
   for (auto* pair : {&one, &two}) {
     auto& other = pair == &one ? two : one;
     auto large = make_append(7, std::string(std::size_t{3} << 20, 'x'));

@@ -91,7 +91,7 @@ bool client::lead(std::size_t node, std::uint64_t partition) {
   auto leader = leader_of(partition, node).node;
   transfer_leadership request{partition_id{partition}, cluster::id_of(node)};
   return leader == node
-         || ask<operation_result>(handle(leader), request, "transferring a leadership").code == status::success;
+         || ask<operation_result>(handle(node), request, "transferring a leadership").code == status::success;
 }
 
 change_result client::change(std::size_t node, const change_partitions& what) {
