@@ -32,7 +32,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
   kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/request_head.cpp net/http/values.cpp
                    net/security/keys.cpp actors/messages/messages.cpp actors/common/address.cpp actors/common/base64.cpp
-                   actors/common/config.cpp actors/common/partition_map.cpp ${encoding}
+                   actors/common/config.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
                    LINK CppHttplib::CppHttplib nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp

@@ -52,7 +52,7 @@ CAF_TEST(each node shows and changes the whole cluster) {
   for (std::size_t i = 0; i < 3; ++i) {
     auto sees_all = [&] {
       auto seen = get_from(i, "/v1/cluster").content;
-      return seen.is_object() && seen["findings"].empty() && seen["members"].size() == 3
+      return seen.is_object() && count_findings(seen["findings"]) == 0 && seen["members"].size() == 3
              && seen["partitions"]["leader"].size() == 7;
     };
     CAF_CHECK(test::eventually(sees_all));
@@ -112,7 +112,7 @@ CAF_TEST(without a majority a node is not ready and says why) {
   json seen;
   CAF_CHECK(test::eventually([&] {
     seen = get_from(0, "/v1/cluster").content;
-    return seen.is_object() && seen["findings"].size() == 3 && seen["partitions"]["health"][1] == 7;
+    return seen.is_object() && count_findings(seen["findings"]) == 3 && seen["partitions"]["health"][1] == 7;
   }));
   CAF_MESSAGE(seen["findings"].dump(2));
   CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);

@@ -52,7 +52,7 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
   CAF_MESSAGE(cluster.dump());
   CAF_CHECK(cluster["partitions"]["leader"] == (json{0, 0}));
   CAF_CHECK(cluster["members"][0]["leads"] == 2);
-  CAF_CHECK(cluster["findings"].empty());
+  CAF_CHECK_EQUAL(count_findings(cluster["findings"]), 0);
 }
 
 CAF_TEST(an entry is proposed and the state machine answers a query) {

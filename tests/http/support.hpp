@@ -125,4 +125,9 @@ inline web_answer post(httplib::Client& client, const std::string& path, const j
   return read_answer(client.Post(path, headers, body.dump(), "application/json"));
 }
 
+/// Returns the number of findings, without those about the room on this machine's disk.
+inline std::ptrdiff_t count_findings(const json& findings) {
+  return std::count_if(findings.begin(), findings.end(), [](const json& x) { return x["code"] != "disk_near_limit"; });
+}
+
 } // namespace http_test

@@ -5,6 +5,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <sys/resource.h>
+
 #include <csignal>
 
 #include "tests/net/cluster/security.hpp"
@@ -109,6 +111,35 @@ CAF_TEST(certificates are renewed while the servers run) {
       user.await_progress(50);
     }
     CAF_CHECK_EQUAL(user.verdict(), "");
+  });
+}
+
+CAF_TEST(an old certificate and few descriptors have findings until they are renewed and raised) {
+  certificate_office office;
+  with_cluster(with_certificates(office), [&](cluster& servers, client& user) {
+    auto logs = [&](const std::string& words) {
+      return eventually([&] { return servers.output_of(0).find(words) != std::string::npos; });
+    };
+    auto renew = [&](int hours_gone) {
+      kommander::test::certificate_request request;
+      request.begin = std::chrono::hours{-hours_gone};
+      request.end = std::chrono::hours{1000 - hours_gone};
+      office.for_node(cluster::name_of(0), request);
+      servers.process(0).signal(SIGHUP);
+    };
+    rlimit usual{};
+    auto pid = servers.process(0).pid();
+    CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, nullptr, &usual), 0);
+    const rlimit few{user.status(0).descriptors + 2, usual.rlim_max};
+    renew(900);
+    CAF_CHECK(logs("finding certificate_near_end: The certificate of n1 expires in 4 days"));
+    renew(1);
+    CAF_REQUIRE(eventually([&] { return user.status(0).certificate_seconds_left > 900 * 3600; }));
+    CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, &few, nullptr), 0);
+    CAF_CHECK(logs("finding certificate_near_end has ended"));
+    CAF_CHECK(logs("finding descriptors_near_limit: n1 uses"));
+    CAF_REQUIRE_EQUAL(::prlimit(pid, RLIMIT_NOFILE, &usual, nullptr), 0);
+    CAF_CHECK(logs("finding descriptors_near_limit has ended"));
   });
 }
 

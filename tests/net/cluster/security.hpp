@@ -28,8 +28,7 @@ public:
   }
 
   /// Each call replaces the certificate in the same files.
-  security_config for_node(const std::string& name) const {
-    certificate_request request;
+  security_config for_node(const std::string& name, certificate_request request = {}) const {
     request.names.push_back("URI:kommander:name:" + name);
     return make(name, std::move(request));
   }

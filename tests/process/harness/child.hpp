@@ -43,6 +43,10 @@ public:
     return pid_ > 0;
   }
 
+  [[nodiscard]] pid_t pid() const noexcept {
+    return pid_;
+  }
+
   /// Returns true if the process has not ended, also while it is stopped.
   [[nodiscard]] bool alive() const;
 
