@@ -115,7 +115,7 @@ http_answer transfer(const http_services& services, const http_question& questio
 http_answer drain(const http_services& services, const http_question& question) {
   auto roster = services.node.ask(get_membership{}).roster;
   auto end = std::chrono::steady_clock::now() + question.body.time(60s);
-  auto led = services.node.ask(get_status{{}, member_names{roster}.find(question.path.at(0)), true}).partitions;
+  auto led = services.node.ask(get_status{.node = member_names{roster}.find(question.path.at(0))}).partitions;
   std::erase_if(led, [](const partition_status& partition) { return partition.role != raft_role::leader; });
   std::map<node_id, std::size_t> attempts; // spreads the leaders
   for (auto& partition : led) {

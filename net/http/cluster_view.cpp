@@ -10,7 +10,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Maximum number of partitions of a small cluster. Its members report more often.
+/// Maximum number of partitions of a small cluster. Its members report all their replicas, and more often.
 constexpr std::size_t small_cluster_max = 256;
 
 /// Maximum number of events per partition.
@@ -111,8 +111,11 @@ json members_of(const page_facts& facts, const partition_table& partitions) {
 }
 
 /// Returns the state of a partition in words. Each change of this text is an event.
-std::string event_text(const member_names& names, const partition_info* info, const partition_diagnosis& partition) {
-  auto text = partition.leader ? names(partition.leader).get<std::string>() + " leads." : "There is no leader.";
+std::string event_text(const member_names& names, const partition_info* info, const shown_partition& shown) {
+  const auto& partition = *shown.judged;
+  auto term = shown.led != nullptr ? " in term " + to_string(shown.led->term) : "";
+  auto text =
+    partition.leader ? names(partition.leader).get<std::string>() + " leads" + term + "." : "There is no leader.";
   if (partition.health == partition_health::stalled)
     text += " The partition takes no writes.";
   if (partition.health == partition_health::failed)
@@ -201,7 +204,7 @@ page_facts cluster_watch::ask_members() const {
   for (const auto& member : facts.judged.members)
     if (member.health == member_health::up)
       members.push_back(member.node);
-  facts.statuses = node_.ask_all(members, {.brief = true}, member_time);
+  facts.statuses = node_.ask_all(members, {.brief = facts.map.partitions.size() > small_cluster_max}, member_time);
   return facts;
 }
 
@@ -220,9 +223,12 @@ void cluster_watch::note_events(const page_facts& facts, std::uint64_t milliseco
   std::lock_guard guard{mutex_};
   std::erase_if(events_, [&](const auto& each) { return !partitions.contains(each.first); });
   for (const auto& [id, partition] : partitions) {
-    auto text = event_text(names, facts.map.find(id), *partition.judged);
+    auto text = event_text(names, facts.map.find(id), partition);
     auto& events = events_[id];
-    if (events.empty() || events.front().text != text)
+    // A leader that has begun to rest reports no term. That is no event.
+    auto only_rests = !events.empty() && partition.led == nullptr && partition.judged->health == partition_health::idle
+                      && events.front().text.starts_with(text.substr(0, text.size() - 1));
+    if (events.empty() || (events.front().text != text && !only_rests))
       events.insert(events.begin(), {milliseconds, std::move(text)});
     events.resize(std::min(events.size(), partition_events_max));
   }

@@ -29,7 +29,7 @@ struct page_facts {
   membership members;
   partition_map map;
   diagnosis judged;
-  std::map<node_id, node_status> statuses; ///< Brief ones, for the figures of the load.
+  std::map<node_id, node_status> statuses; ///< For the figures of the load. In a large cluster: brief ones.
 };
 
 /// Returns the newest sample of `facts`, and its description for the page without the history.

@@ -79,6 +79,7 @@ CAF_TEST(any node drains another one) {
   CAF_REQUIRE(test::eventually([&] {
     return post_to(0, "/v1/partitions/1/transfer", {{"target", "n2"}}).status == 200;
   }));
+  CAF_REQUIRE(test::eventually([&] { return get_from(1, "/v1/status").content["partitions"][1]["quiesced"] == true; }));
   CAF_REQUIRE(test::eventually([&] { return post_to(0, "/v1/members/n2/drain", json::object()).status == 200; }));
   CAF_CHECK(get_from(1, "/v1/status").content["partitions"][1]["role"] != "leader");
   CAF_CHECK_EQUAL(post_to(0, "/v1/members/n9/drain", json::object()).status, 404);

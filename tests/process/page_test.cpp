@@ -101,7 +101,7 @@ CAF_TEST(the page drains a node and shows a killed leader and keeps the focus) {
     page.holds("document.querySelector('#members button').focus()");
     servers.kill(leader);
     auto killed = std::chrono::steady_clock::now();
-    CAF_CHECK(shows("Member " + cluster::name_of(leader) + " "));
+    CAF_CHECK(shows(cluster::name_of(leader) + " is down"));
     auto took = std::chrono::duration<double>{std::chrono::steady_clock::now() - killed}.count();
     CAF_MESSAGE("the page has needed " << took << " s");
     CAF_CHECK(page.holds("document.activeElement === document.querySelector('#members button')"));
