@@ -6,9 +6,9 @@ kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
         common/entry_type.cpp common/setting_groups.cpp common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
-kommander_folder(messages USES common
-  ACTORS messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp messages/call.cpp messages/fields.cpp messages/messages.cpp
-         messages/turn.cpp)
+kommander_folder(caf USES common
+  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp
+         caf/turn.cpp)
 kommander_folder(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
@@ -32,34 +32,36 @@ kommander_folder(peers USES replicated
 kommander_folder(partition USES peers swim wal_scheduler
   CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
         partition/log_tail.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
-  ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/actor/callers.cpp
-         partition/actor/compaction.cpp partition/actor/control.cpp partition/actor/copies.cpp partition/actor/delivery.cpp
-         partition/actor/machine.cpp partition/actor/members.cpp partition/actor/output.cpp
-         partition/actor/proposals.cpp partition/actor/requests.cpp partition/actor/quiescence.cpp partition/actor/room.cpp
-         partition/actor/snapshots.cpp partition/run_queue.cpp partition/send_queue.cpp)
+  ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/callers.cpp
+         partition/compaction.cpp partition/control.cpp partition/copies.cpp partition/delivery.cpp
+         partition/machine.cpp partition/members.cpp partition/output.cpp
+         partition/proposals.cpp partition/requests.cpp partition/quiescence.cpp partition/room.cpp
+         partition/snapshots.cpp partition/run_queue.cpp partition/send_queue.cpp)
 kommander_folder(coordinator USES partition COLD
-  CORES coordinator/balance_core.cpp coordinator/balance_planner.cpp coordinator/coordinator_core.cpp
-        coordinator/eviction.cpp coordinator/founding_core.cpp coordinator/join_tracker.cpp coordinator/own_membership.cpp
-        coordinator/roster_manager.cpp coordinator/placement_core.cpp coordinator/placement_planner.cpp
+  CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
+        coordinator/members/eviction.cpp coordinator/founding/founding_core.cpp coordinator/members/join_tracker.cpp coordinator/members/own_membership.cpp
+        coordinator/members/roster_manager.cpp coordinator/placement/placement_core.cpp coordinator/placement/placement_planner.cpp
         coordinator/work_watch.cpp
-  ACTORS coordinator/coordinator_actor.cpp coordinator/founding_actor.cpp coordinator/member_actor.cpp coordinator/node_caller_actor.cpp)
+  ACTORS coordinator/coordinator_actor.cpp coordinator/founding/founding_actor.cpp coordinator/members/member_actor.cpp)
 kommander_folder(client USES common
   CORES client/client_core.cpp client/client_sessions.cpp
   ACTORS client/client_actor.cpp)
+kommander_folder(peer_actors USES partition client
+  ACTORS peers/forwarder_actor.cpp peers/node_caller_actor.cpp)
 kommander_folder(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
          diagnosis/partition_findings.cpp diagnosis/readiness.cpp)
 kommander_folder(node USES coordinator client
   CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp
-  ACTORS node/actor/requests.cpp node/forwarder_actor.cpp node/node_identity.cpp)
+  ACTORS node/requests.cpp node/node_identity.cpp)
 kommander_folder(node_control USES node COLD
-  ACTORS node/copy_offline.cpp node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp node/recover_offline.cpp
-         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/actor/hosting.cpp node/actor/leaders.cpp
-         node/actor/members.cpp node/actor/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
+  ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
+         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/hosting.cpp node/leaders.cpp
+         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
-kommander_folder(backup USES node COLD
-  ACTORS backup/backup_files.cpp backup/backup_folder.cpp backup/restore_offline.cpp)
-target_link_libraries(kommander_backup PRIVATE nlohmann_json::nlohmann_json)
+kommander_folder(offline USES node COLD
+  ACTORS offline/backup_files.cpp offline/backup_folder.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
+target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(keyed_state USES common
   ACTORS keyed_state/keyed_state_actor.cpp keyed_state/pair_list.cpp keyed_state/state_file.cpp)
 kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
@@ -67,4 +69,4 @@ kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
          testing/virtual_time_${kommander_caf}.cpp)
 
 # The mailbox of CAF 0.17 casts the head of its list to a message and back. This file instantiates that code.
-set_source_files_properties(messages/caf_v0_17.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
+set_source_files_properties(caf/caf_v0_17.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)

@@ -31,7 +31,7 @@ function(kommander_compile_together target)
     cmake_path(ABSOLUTE_PATH source OUTPUT_VARIABLE name)
     cmake_path(RELATIVE_PATH name BASE_DIRECTORY "${PROJECT_SOURCE_DIR}")
     get_filename_component(folder "${name}" DIRECTORY)
-    string(REGEX REPLACE "/actor$" "" folder "${folder}") # the handlers of a typed actor belong to it
+    string(REGEX REPLACE "^(actors/[^/]+)/.*" "\\1" folder "${folder}") # with its subfolders
     if(together_ACROSS_FOLDERS)
       set(folder ${target})
     endif()

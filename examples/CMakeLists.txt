@@ -18,7 +18,7 @@ kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp c
                   ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
                   LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
 
-kommander_example(hello hello.cpp COLD LINK kommander::testing)
+kommander_example(hello guide/1_hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
 add_library(kommander_kv STATIC kv/database.cpp kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
@@ -27,7 +27,7 @@ kommander_compile_as(kommander_kv actor)
 kommander_compile_together(kommander_kv)
 kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
 
-kommander_example(replicate replicate.cpp COLD LINK CLI11::CLI11)
+kommander_example(replicate guide/2_replicate.cpp COLD LINK CLI11::CLI11)
 
 # The server's options are a library, so that only they are COLD: CLI11 takes long to optimize.
 add_library(kommander_server_options STATIC server/declarations.cpp server/options.cpp)

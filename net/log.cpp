@@ -3,7 +3,7 @@
 #include <mutex>
 #include <utility>
 
-#include "kommander/detail/library_logger.hpp"
+#include "actors/common/library_logger.hpp"
 
 namespace kommander::net {
 

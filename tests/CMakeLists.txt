@@ -12,7 +12,7 @@ if(KOMMANDER_MOLD)
 endif()
 
 # main and the non-inline part of caf-test, compiled once for all suites.
-add_library(kommander_test_main OBJECT main.cpp)
+add_library(kommander_test_main OBJECT support/main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 target_include_directories(kommander_test_main PRIVATE "${PROJECT_SOURCE_DIR}")
 
@@ -135,7 +135,8 @@ function(kommander_tests name)
   endforeach()
 endfunction()
 
-file(GLOB suite_folders CONFIGURE_DEPENDS */CMakeLists.txt)
+file(GLOB_RECURSE suite_folders CONFIGURE_DEPENDS CMakeLists.txt)
+list(REMOVE_ITEM suite_folders "${CMAKE_CURRENT_LIST_FILE}")
 foreach(suite_file IN LISTS suite_folders)
   get_filename_component(suite_folder "${suite_file}" DIRECTORY)
   add_subdirectory("${suite_folder}")

@@ -11,8 +11,8 @@
 #include <filesystem>
 
 #include "actors/common/log.hpp"
-#include "kommander/detail/descriptors.hpp"
-#include "kommander/detail/library_logger.hpp"
+#include "actors/common/descriptors.hpp"
+#include "actors/common/library_logger.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {

@@ -1,4 +1,4 @@
-#include "kommander/detail/descriptors.hpp"
+#include "actors/common/descriptors.hpp"
 
 #include <algorithm>
 #include <cerrno>

@@ -11,7 +11,7 @@
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 
-#include "kommander/detail/library_logger.hpp"
+#include "actors/common/library_logger.hpp"
 
 #if FMT_VERSION / 10000 == 9
 template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);

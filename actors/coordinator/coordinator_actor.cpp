@@ -544,7 +544,7 @@ private:
 
   coordinator_parts parts_;
   std::shared_ptr<spdlog::logger> log_;
-  coordinator_core core_;
+  split_merge_driver core_;
   roster_manager members_;
   balance_core balancer_;
   placement_core placement_;

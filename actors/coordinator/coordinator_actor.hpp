@@ -1,14 +1,14 @@
 /// Actor of each node that accepts changes of the partition map. On the node that leads partition 0, it also sends the
-/// requests of the duties: coordinator_core, roster_manager, balance_core and placement_core.
+/// requests of the duties: split_merge_driver, roster_manager, balance_core and placement_core.
 #pragma once
 
 #include <optional>
 
-#include "actors/coordinator/balance_core.hpp"
-#include "actors/coordinator/coordinator_core.hpp"
-#include "actors/coordinator/node_caller_actor.hpp"
-#include "actors/coordinator/placement_core.hpp"
-#include "actors/coordinator/roster_manager.hpp"
+#include "actors/coordinator/placement/balance_core.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
+#include "actors/peers/node_caller_actor.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/members/roster_manager.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "kommander/messages.hpp"

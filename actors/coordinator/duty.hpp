@@ -1,4 +1,4 @@
-/// Common part of the duties of the node that leads partition 0: `coordinator_core`, `roster_manager`, `placement_core`
+/// Common part of the duties of the node that leads partition 0: `split_merge_driver`, `roster_manager`, `placement_core`
 /// and `balance_core`. Pure.
 ///
 /// A duty has no state that must survive. Its work follows from the map and from the answers of other nodes, and each

@@ -1,6 +1,6 @@
 #include "actors/coordinator/work_watch.hpp"
 
-#include "actors/coordinator/eviction.hpp"
+#include "actors/coordinator/members/eviction.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
 namespace kommander {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/coordinator/join_tracker.hpp"
+#include "actors/coordinator/members/join_tracker.hpp"
 #include "actors/node/indexed_map.hpp"
 #include "actors/partition/leadership.hpp"
 #include "kommander/status.hpp"

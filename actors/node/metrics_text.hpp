@@ -9,7 +9,7 @@
 
 #include "actors/common/node_counters.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
-#include "kommander/detail/refused_connections.hpp"
+#include "actors/common/refused_connections.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/transport.hpp"
 

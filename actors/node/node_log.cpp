@@ -6,7 +6,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "actors/common/log_metadata.hpp"
-#include "actors/coordinator/founding_actor.hpp"
+#include "actors/coordinator/founding/founding_actor.hpp"
 #include "actors/replicated/replicated_state.hpp"
 #include "kommander/detail/encoding.hpp"
 

@@ -6,7 +6,7 @@
 
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
-#include "actors/node/actor/node_impl.hpp"
+#include "actors/node/node_impl.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/wal_scheduler/wal_collector_actor.hpp"
 

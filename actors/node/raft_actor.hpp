@@ -6,8 +6,8 @@
 #include <memory>
 #include <vector>
 
-#include "actors/coordinator/founding_actor.hpp"
-#include "actors/coordinator/member_actor.hpp"
+#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
 #include "actors/node/ticker_actor.hpp"

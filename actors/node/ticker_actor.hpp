@@ -4,7 +4,7 @@
 #include <chrono>
 #include <memory>
 
-#include "actors/partition/actor/awake_partitions.hpp"
+#include "actors/partition/awake_partitions.hpp"
 #include "kommander/detail/caf_compat.hpp"
 
 namespace kommander {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/common/log.hpp"
-#include "actors/partition/actor/partition_impl.hpp"
+#include "actors/partition/partition_impl.hpp"
 
 namespace kommander {
 

@@ -26,7 +26,7 @@
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
-#include "kommander/detail/copies.hpp"
+#include "actors/caf/copy_messages.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/state_machine.hpp"
 #include "kommander/transport.hpp"

@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "kommander/detail/descriptors.hpp"
+#include "actors/common/descriptors.hpp"
 #include "kommander/raft.hpp"
 #include "net/middleman/socket.hpp"
 

@@ -1,4 +1,4 @@
-#include "kommander/detail/refused_connections.hpp"
+#include "actors/common/refused_connections.hpp"
 
 #include "net/middleman/system_module.hpp"
 

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <optional>
 
-#include "kommander/detail/copies.hpp"
+#include "actors/caf/copy_messages.hpp"
 #include "net/http/node_access.hpp"
 
 namespace kommander::net {

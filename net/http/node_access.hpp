@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "kommander/call.hpp"
-#include "kommander/detail/copies.hpp"
+#include "actors/caf/copy_messages.hpp"
 #include "net/http/problem.hpp"
 
 namespace kommander::net {

@@ -1,5 +1,5 @@
 // Opens the HTTP port that the settings of a node demand.
-#include "kommander/detail/http_port.hpp"
+#include "actors/caf/http_port.hpp"
 
 #include "net/discovery/resolve.hpp"
 #include "net/http/server.hpp"

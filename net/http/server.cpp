@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "kommander/detail/http_port.hpp"
+#include "actors/caf/http_port.hpp"
 #include "net/http/page.hpp"
 #include "net/http/process_request.hpp"
 #include "net/log.hpp"

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "kommander/detail/descriptors.hpp"
+#include "actors/common/descriptors.hpp"
 #include "net/codec/frame.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/middleman/system_module.hpp"

@@ -5,7 +5,7 @@
 
 #include <openssl/evp.h>
 
-#include "kommander/detail/descriptors.hpp"
+#include "actors/common/descriptors.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "net/codec/frame.hpp"
 #include "net/log.hpp"

@@ -7,7 +7,7 @@
 #include <caf/io/all.hpp>
 
 #include "kommander/kommander.hpp"
-#include "tests/net/raw_socket.hpp"
+#include "tests/unit/net/raw_socket.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "tests/cluster/test.hpp"
-#include "tests/linearizability/checker.hpp"
+#include "tests/support/linearizability/checker.hpp"
 
 using namespace cluster_test;
 namespace lin = linearizability;

@@ -2,7 +2,7 @@
 /// partitions.
 #define CAF_SUITE cluster_node_caller
 
-#include "actors/coordinator/node_caller_actor.hpp"
+#include "actors/peers/node_caller_actor.hpp"
 #include "kommander/raft.hpp"
 #include "kommander/testing/in_process_network.hpp"
 #include "kommander/testing/virtual_scheduler.hpp"

@@ -5,7 +5,7 @@
 #include <random>
 
 #include "tests/cluster/word_list.hpp"
-#include "tests/linearizability/checker.hpp"
+#include "tests/support/linearizability/checker.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;

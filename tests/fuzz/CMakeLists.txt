@@ -20,7 +20,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # the instrumented copies of templates come first
   set(encoding actors/common/encoding.cpp actors/common/entry_type.cpp actors/common/hash.cpp actors/common/types.cpp
       actors/common/status.cpp)
-  set(vocabulary messages/caf_compat.cpp messages/caf_${kommander_caf}.cpp common/log.cpp)
+  set(vocabulary caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp common/log.cpp)
   list(TRANSFORM vocabulary PREPEND "${PROJECT_SOURCE_DIR}/actors/")
   add_library(fuzz_caf STATIC EXCLUDE_FROM_ALL ${vocabulary})
   target_include_directories(fuzz_caf PRIVATE "${PROJECT_SOURCE_DIR}/include" "${PROJECT_SOURCE_DIR}")
@@ -31,7 +31,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/middleman/basp_${kommander_basp}.cpp ${encoding}
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
   kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/request_head.cpp net/http/values.cpp
-                   net/security/keys.cpp actors/messages/messages.cpp actors/common/address.cpp actors/common/base64.cpp
+                   net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/base64.cpp
                    actors/common/config.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
                    LINK CppHttplib::CppHttplib nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
@@ -40,6 +40,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
                    net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/heard_names.cpp
                    actors/common/log.cpp
-                   tests/net/certificates.cpp ${encoding}
+                   tests/unit/net/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)
 endif()

@@ -21,5 +21,5 @@ kommander_tests(process_links SOURCES links_test.cpp harness/child.cpp harness/n
 kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test.cpp pause_test.cpp crash_test.cpp
                 linearizability_test.cpp trouble_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 refusals_test.cpp recover_test.cpp backup_test.cpp page_test.cpp security_test.cpp
-                "${PROJECT_SOURCE_DIR}/tests/net/certificates.cpp" placement_test.cpp discovery_test.cpp
+                "${PROJECT_SOURCE_DIR}/tests/unit/net/certificates.cpp" placement_test.cpp discovery_test.cpp
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL)

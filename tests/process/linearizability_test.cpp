@@ -5,7 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/linearizability/checker.hpp"
+#include "tests/support/linearizability/checker.hpp"
 #include "tests/process/harness/registers.hpp"
 #include "tests/process/harness/test.hpp"
 

@@ -9,7 +9,7 @@
 
 #include <csignal>
 
-#include "tests/net/cluster/security.hpp"
+#include "tests/unit/net/cluster/security.hpp"
 #include "tests/process/harness/test.hpp"
 
 using namespace process_test;

@@ -33,8 +33,8 @@ add_custom_command(
 
 # The same for changing partitions. Files that are in neither list are compiled without bugs.
 set(actors "${PROJECT_SOURCE_DIR}/actors")
-set(map_names coordinator/coordinator_core.cpp replicated/map_state.cpp coordinator/roster_manager.cpp
-    replicated/operation_steps.cpp coordinator/placement_core.cpp
+set(map_names coordinator/split_merge/driver.cpp replicated/map_state.cpp coordinator/members/roster_manager.cpp
+    replicated/operation_steps.cpp coordinator/placement/placement_core.cpp
     replicated/ownership.cpp replicated/replicated_state.cpp replicated/session_table.cpp node/hosting_core.cpp)
 list(TRANSFORM map_names PREPEND "${actors}/" OUTPUT_VARIABLE map_inputs)
 list(TRANSFORM map_names PREPEND "${seeded}/map/" OUTPUT_VARIABLE map_copies)

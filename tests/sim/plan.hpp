@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
-#include "actors/coordinator/coordinator_core.hpp"
-#include "actors/coordinator/own_membership.hpp"
-#include "actors/coordinator/placement_core.hpp"
-#include "actors/coordinator/roster_manager.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
+#include "actors/coordinator/members/own_membership.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/members/roster_manager.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "actors/swim/swim_core.hpp"
 #include "tests/sim/clock.hpp"

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kommander/entry.hpp"
-#include "tests/linearizability/history.hpp"
+#include "tests/support/linearizability/history.hpp"
 #include "tests/sim/random.hpp"
 
 namespace kommander::sim {

@@ -7,7 +7,7 @@
 
 namespace kommander::test {
 
-/// Adds a case to a suite of caf-test. Defined in tests/main.cpp.
+/// Adds a case to a suite of caf-test. Defined in tests/support/main.cpp.
 void add_case(const char* suite, const char* name, bool disabled, void (*run)());
 
 } // namespace kommander::test

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/common/log.hpp"
-#include "kommander/detail/descriptors.hpp"
+#include "actors/common/descriptors.hpp"
 #include "wal/directory.hpp"
 
 namespace kommander {

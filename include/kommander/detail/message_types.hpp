@@ -1,5 +1,5 @@
 /// Type ids of the messages, for CAF. Part of kommander/messages.hpp, which declares the messages. Their fields are listed in
-/// actors/messages/fields.cpp.
+/// actors/caf/fields.cpp.
 #pragma once
 
 #include "kommander/messages.hpp"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "tests/net/eventually.hpp"
+#include "tests/unit/net/eventually.hpp"
 
 namespace process_test {
 

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <thread>
 
-#include "tests/linearizability/history.hpp"
+#include "tests/support/linearizability/history.hpp"
 #include "tests/process/harness/cluster.hpp"
 
 namespace process_test {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/linearizability/checker.hpp"
+#include "tests/support/linearizability/checker.hpp"
 #include "tests/sim/checker/violation.hpp"
 #include "tests/sim/trace.hpp"
 

@@ -9,7 +9,7 @@
 ///  - A node starts a partition only if the map has named it, with the first voters of the map. It drops a partition
 ///    only if the map has placed it on other nodes.
 ///
-/// tests/replicated/map_checker.hpp checks that rosters and placements change by one step at a time. The general
+/// tests/unit/replicated/map_checker.hpp checks that rosters and placements change by one step at a time. The general
 /// checker checks the quorums of each group.
 #pragma once
 

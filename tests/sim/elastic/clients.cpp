@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/linearizability/checker.hpp"
+#include "tests/support/linearizability/checker.hpp"
 #include "tests/sim/checker/violation.hpp"
 
 namespace kommander::sim {

@@ -1,5 +1,5 @@
 /// Parts of an elastic cluster's node beside its partitions: the real cores that follow the map, drive operations and
-/// track calls between nodes. The code between them follows actors/node/actor/hosting.cpp, the coordinator actor and
+/// track calls between nodes. The code between them follows actors/node/hosting.cpp, the coordinator actor and
 /// the node caller.
 #pragma once
 
@@ -9,10 +9,10 @@
 #include <optional>
 #include <vector>
 
-#include "actors/coordinator/coordinator_core.hpp"
-#include "actors/coordinator/own_membership.hpp"
-#include "actors/coordinator/placement_core.hpp"
-#include "actors/coordinator/roster_manager.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
+#include "actors/coordinator/members/own_membership.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/members/roster_manager.hpp"
 #include "actors/node/hosting_core.hpp"
 #include "actors/peers/call_table.hpp"
 #include "actors/peers/remote_leaders.hpp"
@@ -159,7 +159,7 @@ private:
 
   // The fields below exist while the node lives.
   std::optional<hosting_core> hosting_;
-  std::optional<coordinator_core> coordinator_;
+  std::optional<split_merge_driver> coordinator_;
   std::optional<call_table> table_;
   std::map<call_id, open_request> open_;
   std::vector<std::function<void()>> later_; ///< Answers for the next turn.

@@ -1,6 +1,6 @@
 // Parts of a node in a cluster with a roster: the real cores that follow the roster, place replicas, manage the node's
 // own membership and detect failures. The code between them follows the coordinator actor, the member actor, the swim
-// actor and actors/node/actor.
+// actor and actors/node.
 #include <algorithm>
 #include <utility>
 
@@ -212,7 +212,7 @@ void elastic_host::drive_member(time_point now) {
 }
 
 /// Returns a different member each time, and an initial one while no roster is known. 0: none is known. As in
-/// actors/node/actor/members.cpp, links to former members end soon.
+/// actors/node/members.cpp, links to former members end soon.
 node_id elastic_host::next_contact() {
   auto all = first_group(context_.settings, node_id{1}).voters;
   if (const auto& map = hosting_->map()) {

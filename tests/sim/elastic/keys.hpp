@@ -7,7 +7,7 @@
 
 #include "kommander/entry.hpp"
 #include "kommander/partition_map.hpp"
-#include "tests/linearizability/history.hpp"
+#include "tests/support/linearizability/history.hpp"
 
 namespace kommander::sim {
 

@@ -1,6 +1,6 @@
 /// Parts of a partition actor beside its core, for one replica of an elastic cluster: the real library state and
 /// delivery, a keyed machine, control entries, and exports of ranges. The code between them follows
-/// actors/partition/actor/, which needs CAF.
+/// actors/partition/, which needs CAF.
 #pragma once
 
 #include <deque>

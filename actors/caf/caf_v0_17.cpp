@@ -1,0 +1,348 @@
+// The functions of caf_compat.hpp that differ between the generations, for CAF 0.17.
+#include <iostream>
+
+#include <caf/detail/pretty_type_name.hpp>
+
+#include "actors/caf/caf_generation.hpp"
+#include "kommander/detail/busy_actor.hpp"
+
+namespace kommander::cafx {
+
+namespace {
+
+constexpr auto error_category = caf::atom("kommander");
+
+/// Numbers of urgent and other messages that CAF takes from a mailbox in turns.
+constexpr std::size_t urgent_quantum = 6;
+constexpr std::size_t normal_quantum = 3;
+
+/// Takes the next message in CAF's order. `position` counts within a round of both quanta. Null: none waits.
+caf::mailbox_element_ptr take_next(caf::scheduled_actor& self, std::size_t& position) {
+  auto& queues = self.mailbox().queue().queues();
+  auto& urgent = std::get<caf::scheduled_actor::urgent_queue_index>(queues);
+  auto& normal = std::get<caf::scheduled_actor::normal_queue_index>(queues);
+  if (position == 0 || position == urgent_quantum + normal_quantum || normal.empty()) {
+    self.mailbox().fetch_more();
+    position = 0;
+  }
+  if (urgent.empty())
+    position = std::max(position, urgent_quantum);
+  return position++ < urgent_quantum ? urgent.take_front() : normal.take_front();
+}
+
+/// Ends an actor after an exception in a handler, as CAF does.
+void quit_after_exception(caf::scheduled_actor& self) {
+  struct access : caf::scheduled_actor {
+    using scheduled_actor::exception_handler_;
+  };
+  auto thrown = std::current_exception();
+  auto reason = (self.*&access::exception_handler_)(&self, thrown);
+  if (const auto* current = self.current_mailbox_element(); current != nullptr && current->mid.is_request())
+    self.make_response_promise().deliver(reason);
+  self.quit(std::move(reason));
+}
+
+/// Accepts every answer.
+class any_answer : public caf::detail::behavior_impl {
+public:
+  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {}
+
+  caf::match_case::result invoke(caf::detail::invoke_result_visitor& result, message_content& content) override {
+    pass_answer(answered_, content);
+    result(caf::unit); // otherwise CAF calls this again, with an error
+    return caf::match_case::match;
+  }
+
+private:
+  answer_handler answered_;
+};
+
+caf::error accept_value(const caf::config_value&) {
+  return {};
+}
+
+/// The only element of a message, as a value by itself.
+class single_copy final : public caf::type_erased_value {
+public:
+  explicit single_copy(caf::message content) : content_{std::move(content)} {}
+
+  void* get_mutable() override {
+    return content_.get_mutable(0);
+  }
+
+  caf::error load(caf::deserializer& source) override {
+    return content_.load(0, source);
+  }
+
+  caf::rtti_pair type() const override {
+    return content_.type(0);
+  }
+
+  const void* get() const override {
+    return content_.at(0);
+  }
+
+  caf::error save(caf::serializer& sink) const override {
+    return content_.save(0, sink);
+  }
+
+  std::string stringify() const override {
+    return content_.stringify(0);
+  }
+
+  caf::type_erased_value_ptr copy() const override {
+    return content_.copy(0);
+  }
+
+private:
+  caf::message content_;
+};
+
+} // namespace
+
+// -- containers of messages -------------------------------------------------------------------------------------------
+
+template <class Base>
+single_value<Base>::single_value(const value_type& type, void* value) : type_{type},
+                                                                        value_{value} {}
+
+template <class Base>
+single_value<Base>::~single_value() = default;
+
+template <class Base>
+std::size_t single_value<Base>::size() const noexcept {
+  return 1;
+}
+
+template <class Base>
+const void* single_value<Base>::get(std::size_t) const noexcept {
+  return value_;
+}
+
+template <class Base>
+void* single_value<Base>::get_mutable(std::size_t) {
+  return value_;
+}
+
+template <class Base>
+std::string single_value<Base>::stringify(std::size_t) const {
+  if (type_.print == nullptr)
+    return type_.name;
+  auto text = caf::detail::pretty_type_name(*type_.info) + "(";
+  caf::detail::stringification_inspector sink{text};
+  type_.print(sink, value_);
+  return text + ")";
+}
+
+template <class Base>
+caf::type_erased_value_ptr single_value<Base>::copy(std::size_t) const {
+  return std::make_unique<single_copy>(to_message(false));
+}
+
+template <class Base>
+caf::error single_value<Base>::load(std::size_t, caf::deserializer& source) {
+  return type_.load != nullptr ? type_.load(source, value_) : caf::error{};
+}
+
+template <class Base>
+caf::error single_value<Base>::save(std::size_t, caf::serializer& sink) const {
+  return type_.save != nullptr ? type_.save(sink, value_) : caf::error{};
+}
+
+template <class Base>
+std::uint32_t single_value<Base>::type_token() const noexcept {
+  return caf::make_type_token<value_type>(); // the same for all types that are not built into CAF
+}
+
+template <class Base>
+caf::rtti_pair single_value<Base>::type(std::size_t) const noexcept {
+  return {0, type_.info};
+}
+
+template <class Base>
+caf::message single_value<Base>::to_message(bool moves) const {
+  return caf::message{caf::detail::message_data::cow_ptr{type_.make(value_, moves), false}};
+}
+
+template class single_value<caf::detail::message_data>;
+template class single_value<caf::type_erased_tuple>;
+
+caf::detail::message_data* single_message::copy() const {
+  return type_.make(value_, false);
+}
+
+single_element::single_element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& route,
+                               const value_type& type, void* value)
+  : caf::mailbox_element{std::move(from), id, std::move(route)},
+    single_value{type, value} {}
+
+single_element::~single_element() = default;
+
+caf::type_erased_tuple& single_element::content() {
+  return *this;
+}
+
+const caf::type_erased_tuple& single_element::content() const {
+  return *this;
+}
+
+caf::message single_element::move_content_to_message() {
+  return to_message(true);
+}
+
+caf::message single_element::copy_content_to_message() const {
+  return to_message(false);
+}
+
+handler_table::handler_table(std::size_t size) {
+  handlers_.reserve(size);
+}
+
+handler_table::~handler_table() = default;
+
+void handler_table::add(const std::type_info& type, caf::match_case* handler) noexcept {
+  handlers_.emplace_back(&type, handler);
+}
+
+caf::match_case::result handler_table::invoke(caf::detail::invoke_result_visitor& answer,
+                                              caf::type_erased_tuple& content) {
+  const auto* wanted = content.size() == 1 ? content.type(0).second : nullptr;
+  if (wanted == nullptr)
+    return caf::match_case::no_match;
+  auto found = std::ranges::find_if(handlers_, [=](const auto& each) { return each.first == wanted; });
+  if (found == handlers_.end()) // a shared library may have its own copy of the type's description
+    found = std::ranges::find_if(handlers_, [=](const auto& each) { return *each.first == *wanted; });
+  return found != handlers_.end() ? found->second->invoke(answer, content) : caf::match_case::no_match;
+}
+
+// -- busy actors ------------------------------------------------------------------------------------------------------
+
+std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor& self, execution_context* context,
+                                                            std::size_t messages_max) {
+  if (!self.getf(caf::abstract_actor::is_initialized_flag) || !self.has_behavior())
+    return std::nullopt;
+  self.context(context);
+  std::size_t position = 0;
+  for (std::size_t handled = 0; handled < messages_max; ++handled) {
+    auto next = take_next(self, position);
+    if (!next) { // after `try_block`, another thread may run the actor
+      if (self.mailbox().try_block())
+        return caf::resumable::awaiting_message;
+      if (!self.mailbox().queue().empty()) // a message of a stream
+        return std::nullopt;
+      continue;
+    }
+    runs_ = true;
+    time_ = {};
+    if (!take_directly(self, next))
+      self.reactivate(*next);
+    runs_ = false;
+    if (!self.has_behavior())
+      return self.finalize() ? std::optional{caf::resumable::done} : std::nullopt;
+  }
+  return self.mailbox().try_block() ? caf::resumable::awaiting_message : caf::resumable::resume_later;
+}
+
+bool busy_loop::take_directly(caf::scheduled_actor& self, caf::mailbox_element_ptr& next) {
+  if (!next->stages.empty())
+    return false;
+  auto& content = next->content();
+  if (content.size() != 1 || (content.shared() && !next->mid.is_response())) // an answer is only read
+    return false;
+  next_message message{next, content.type(0).second, const_cast<void*>(content.get(0))};
+  self.current_mailbox_element(next.get());
+  try {
+    return take_frequent(message);
+  } catch (...) {
+    quit_after_exception(self);
+    return true;
+  }
+}
+
+// -- the vocabulary ---------------------------------------------------------------------------------------------------
+
+void refuse_unexpected_messages(caf::scheduled_actor& self) {
+  self.set_default_handler([](caf::scheduled_actor* me, caf::message_view& message) -> caf::result<caf::message> {
+    return refuse_message(*me, message.copy_content_to_message());
+  });
+}
+
+void clean_up_before_monitors(caf::scheduled_actor*) {
+  // CAF 0.17 has this order.
+}
+
+void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
+             execution_context* context, caf::message_id id) {
+  receiver->enqueue(std::move(sender), id, std::move(content), context);
+}
+
+caf::behavior answer_behavior(answer_handler answered) {
+  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+}
+
+void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
+                  std::chrono::milliseconds limit) {
+  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)));
+  if (limit.count() > 0)
+    self.request_response_timeout(timeout(limit), id);
+}
+
+std::string describe(const caf::actor_system& system, const caf::error& why) {
+  return system.render(why);
+}
+
+caf::error status_error(status code, const std::string& reason) {
+  return {static_cast<std::uint8_t>(code), error_category, caf::make_message(reason)};
+}
+
+bool is_status_error(const caf::error& why) noexcept {
+  return why && why.category() == error_category;
+}
+
+caf::error exception_error(std::string text) {
+  auto mark = caf::make_error(caf::exit_reason::unhandled_exception);
+  return {mark.code(), mark.category(), caf::make_message(std::move(text))};
+}
+
+void prepare_generation(caf::actor_system_config& config) {
+  config.set("scheduler.policy", caf::atom("sharing"));
+  config.add_error_category(error_category, [](std::uint8_t code, caf::atom_value, const caf::message& reason) {
+    return status_text(code, reason);
+  });
+}
+
+caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,
+                               option& target) {
+  auto store = [](void* to, const caf::config_value& value) { static_cast<option*>(to)->store(value); };
+  auto parse = [](void* to, caf::string_view given) -> caf::expected<caf::config_value> {
+    if (auto value = static_cast<option*>(to)->parse({given.begin(), given.end()}))
+      return *std::move(value);
+    return caf::make_error(caf::pec::type_mismatch);
+  };
+  target.meta = {accept_value, store, nullptr, parse, target.type};
+  return {group, name, text, &target.meta, &target};
+}
+
+caf::config_option make_help_option(const caf::config_option& original, std::string& preface) {
+  auto show = [](void* text, const caf::config_value&) { std::cout << *static_cast<std::string*>(text); };
+  static const caf::config_option::meta_state flag{accept_value, show, nullptr, nullptr, "boolean"};
+  return {"global", "help,h?", original.description(), &flag, &preface};
+}
+
+std::optional<caf::config_value> parse_texts(const std::string& text, bool is_list) {
+  // Not with make_config_option: its static table remains empty if Clang compiles this file and GCC has compiled CAF.
+  std::vector<std::string> list;
+  std::string single;
+  auto value = is_list ? caf::detail::parse_impl(&list, text) : caf::detail::parse_impl(&single, text);
+  return value ? std::optional{*std::move(value)} : std::nullopt;
+}
+
+std::vector<std::string> unread_arguments(const caf::actor_system_config& config) {
+  return config.remainder;
+}
+
+void publish_metrics(caf::actor_system&, const std::string&, const std::string&) {
+  // CAF 0.17 has no registry.
+}
+
+} // namespace kommander::cafx

@@ -1,0 +1,200 @@
+// The functions of caf_compat.hpp that differ between the generations, for CAF 1.x.
+#include <iomanip>
+#include <iostream>
+#include <map>
+#include <set>
+#include <sstream>
+
+#include <caf/io/middleman.hpp>
+#include <caf/telemetry/metric_registry.hpp>
+
+#include "actors/caf/caf_generation.hpp"
+#include "kommander/detail/busy_actor.hpp"
+
+namespace kommander::cafx {
+
+namespace {
+
+/// Accepts every answer.
+class any_answer : public caf::detail::behavior_impl {
+public:
+  explicit any_answer(answer_handler answered) : answered_{std::move(answered)} {}
+
+  bool invoke(caf::detail::invoke_result_visitor& result, message_content& content) override {
+    pass_answer(answered_, content);
+    result(caf::unit); // otherwise CAF calls this again, with an error
+    return true;
+  }
+
+private:
+  answer_handler answered_;
+};
+
+/// A line of Prometheus' text format.
+struct sample {
+  explicit sample(const std::string& line) : name{line.substr(0, line.find_first_of("{ "))} {
+    std::istringstream in{line.substr(name.size())};
+    in.imbue(std::locale::classic());
+    for (std::string label; (in.peek() == '{' || in.peek() == ',') && std::getline(in.ignore(), label, '=');)
+      in >> std::quoted(labels[label]);
+    in.ignore() >> value;
+  }
+
+  std::string name;
+  std::map<std::string, std::string> labels;
+  double value = 0;
+};
+
+} // namespace
+
+void prepare_type_table() {
+  [[maybe_unused]] static const auto is_prepared = [] {
+    caf::init_global_meta_objects<caf::id_block::kommander_errors>(); // the highest id of the library
+    caf::core::init_global_meta_objects();
+    caf::io::middleman::init_global_meta_objects();
+    return true;
+  }();
+}
+
+bool add_local_type(caf::type_id_t id, caf::detail::meta_object type) {
+  auto refuse = [](auto& f, auto*) {
+    f.emplace_error(caf::sec::unsafe_type);
+    return false;
+  };
+  type.save_binary = refuse;
+  type.load_binary = refuse;
+  type.save = refuse;
+  type.load = refuse;
+  prepare_type_table();
+  caf::detail::set_global_meta_objects(id, caf::make_span(&type, 1));
+  return true;
+}
+
+std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor&, execution_context*, std::size_t) {
+  return std::nullopt;
+}
+
+void refuse_unexpected_messages(caf::scheduled_actor& self) {
+  self.set_default_handler([](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
+    return refuse_message(*me, content);
+  });
+}
+
+/// CAF has no hook for this. But `quit` destroys the default handler, and the last attached function runs first.
+void clean_up_before_monitors(caf::scheduled_actor* self) {
+  auto on_quit = [](caf::scheduled_actor* me) {
+    if (me->getf(caf::abstract_actor::is_shutting_down_flag))
+      me->attach_functor([me] { me->on_exit(); });
+  };
+  std::shared_ptr<caf::scheduled_actor> guard{self, on_quit};
+  self->set_default_handler([guard](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
+    return refuse_message(*me, content);
+  });
+}
+
+void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
+             execution_context* context, caf::message_id id) {
+  receiver->enqueue(caf::make_mailbox_element(std::move(sender), id, std::move(content)), context);
+}
+
+caf::behavior answer_behavior(answer_handler answered) {
+  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+}
+
+void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
+                  std::chrono::milliseconds limit) {
+  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)),
+                                        limit.count() > 0 ? self.request_response_timeout(limit, id)
+                                                          : caf::disposable{});
+}
+
+std::string describe(const caf::actor_system&, const caf::error& why) {
+  return is_status_error(why) ? status_text(why.code(), why.context()) : to_string(why);
+}
+
+caf::error status_error(status code, const std::string& reason) {
+  return caf::make_error(code, reason);
+}
+
+bool is_status_error(const caf::error& why) noexcept {
+  return why && why.category() == caf::type_id_v<status>;
+}
+
+/// CAF 1.x has no name for this code, and does not use it.
+caf::error exception_error(std::string text) {
+  return caf::make_error(static_cast<caf::exit_reason>(UINT8_MAX), std::move(text));
+}
+
+void prepare_generation(caf::actor_system_config& config) {
+  prepare_type_table();
+  config.set("caf.scheduler.policy", "sharing");
+}
+
+caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,
+                               option& target) {
+  // CAF passes each value of the command line as a text.
+  auto sync = [](void* address, caf::config_value& value) {
+    auto& to = *static_cast<option*>(address);
+    const auto* given = caf::get_if<std::string>(&value);
+    auto parsed = given != nullptr ? to.parse(*given) : std::optional{value};
+    if (parsed)
+      value = *parsed;
+    to.store(value);
+    return parsed ? caf::error{} : caf::make_error(caf::pec::type_mismatch);
+  };
+  target.meta = {sync, nullptr, target.type};
+  // The commas switch the environment variable off. Kubernetes sets KOMMANDER_PORT for a service of this name.
+  return {group, name + ",,", text, &target.meta, &target};
+}
+
+caf::config_option make_help_option(const caf::config_option& original, std::string& preface) {
+  auto show = [](void* text, caf::config_value& value) {
+    std::cout << *static_cast<std::string*>(text);
+    value = true;
+    return caf::error{};
+  };
+  static const caf::config_option::meta_state flag{show, nullptr, "bool"};
+  return {"global", "help,h?,", original.description(), &flag, &preface};
+}
+
+std::optional<caf::config_value> parse_texts(const std::string& text, bool is_list) {
+  caf::config_value value{text};
+  if (is_list && caf::make_config_option<std::vector<std::string>>("global", "list", "").sync(value))
+    return std::nullopt;
+  return value;
+}
+
+std::vector<std::string> unread_arguments(const caf::actor_system_config& config) {
+  return {config.remainder().begin(), config.remainder().end()};
+}
+
+/// All samples become gauges with their present names: CAF's counters and histograms cannot take over a value.
+void publish_metrics(caf::actor_system& system, const std::string& node, const std::string& text) {
+  const std::string help_mark = "# HELP ";
+  std::set<const caf::telemetry::dbl_gauge*> present;
+  std::istringstream lines{text};
+  for (std::string line, help; std::getline(lines, line);) {
+    if (line.starts_with(help_mark))
+      help = line.substr(line.find(' ', help_mark.size()) + 1);
+    if (line.starts_with('#'))
+      continue;
+    sample found{line};
+    std::vector<caf::telemetry::label_view> labels{{"node", node}};
+    for (const auto& [label, value] : found.labels)
+      labels.emplace_back(label, value);
+    auto name = found.name.substr(found.name.find('_') + 1);
+    auto* gauge = system.metrics().gauge_instance<double>("kommander", name, labels, help);
+    gauge->value(found.value);
+    present.insert(gauge);
+  }
+  // CAF cannot remove a sample, for example the lag of a follower after this node has stopped leading.
+  auto reset_missing = [&]<class Value>(const auto* family, const auto* metric, const Value* value) {
+    auto is_node = [&](const auto& label) { return label.name() == "node" && label.value() == node; };
+    if constexpr (std::is_same_v<Value, caf::telemetry::dbl_gauge>)
+      if (family->prefix() == "kommander" && !present.contains(value) && std::ranges::any_of(metric->labels(), is_node))
+        const_cast<Value*>(value)->value(0);
+  };
+  system.metrics().collect(reset_missing);
+}
+
+} // namespace kommander::cafx

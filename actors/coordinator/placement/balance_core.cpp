@@ -1,0 +1,150 @@
+#include "actors/coordinator/placement/balance_core.hpp"
+
+namespace kommander {
+
+void balance_core::answered(std::uint64_t number, const load_report& report) {
+  auto request = requests_.take(number);
+  if (!request)
+    return;
+  if (report.code != status::success) {
+    ++counters_.dropped_rounds;
+    return end_round();
+  }
+  reports_[request->from] = report;
+  if (requests_.size() == 0)
+    plan();
+}
+
+void balance_core::answered(std::uint64_t number, const control_result& result) {
+  auto move = requests_.take(number);
+  if (!move)
+    return;
+  if (result.code == status::success) {
+    ++counters_.moved;
+    avoided_.erase(move->to);
+  } else {
+    ++counters_.refused;
+    // With these codes, the leader has tried, and the target did not take over. Other refusals concern the group only.
+    if (result.code == status::proposal_timeout || result.code == status::replication_failed) {
+      auto& target = avoided_[move->to];
+      target.until = now_ + back_off(options_.cooldown, 32 * options_.cooldown, target.failures++);
+    }
+  }
+  start_transfers();
+}
+
+std::optional<time_point> balance_core::due() const noexcept {
+  return calm_since_ && requests_.size() == 0 ? std::optional{next_round_} : std::nullopt;
+}
+
+void balance_core::forget() {
+  calm_since_.reset();
+  rests_.clear();
+  avoided_.clear();
+  end_round();
+  requests_.clear();
+}
+
+/// Begins a round when it is time, and ends it when the cluster is no longer stable.
+void balance_core::pump() {
+  auto is_settled = [](const partition_info& partition) {
+    return partition.placement.phase == placement_phase::settled;
+  };
+  if (!options_.enabled || !drives() || map_->roster.members.size() < 2 || !is_stable()
+      || !std::ranges::all_of(map_->partitions, is_settled)) {
+    calm_since_.reset();
+    return end_round();
+  }
+  if (!calm_since_ || version_ != map_->roster.version) {
+    end_round();
+    version_ = map_->roster.version;
+    calm_since_ = now_;
+  }
+  if (now_ < next_round_ || requests_.size() > 0 || !moves_.empty())
+    return;
+  next_round_ = now_ + options_.interval;
+  is_asking_ = true;
+  for (const auto& member : map_->roster.members)
+    if (!member.maintenance)
+      requests_.send({{}, member.id, {}}, leader_load_request{}, member.id);
+}
+
+/// Transfers that have begun continue.
+void balance_core::end_round() {
+  if (std::exchange(is_asking_, false))
+    requests_.clear();
+  reports_.clear();
+  moves_.clear();
+  next_round_ = now_ + options_.interval;
+}
+
+/// The leaders know whether a successor has enough of the log. This plan only excludes nodes that must not lead.
+void balance_core::plan() {
+  ++counters_.rounds;
+  is_asking_ = false;
+  std::vector<node_id> nodes, successors;
+  for (const auto& [id, report] : reports_) {
+    nodes.push_back(id);
+    if (!report.reluctant && !is_avoided(id))
+      successors.push_back(id);
+  }
+  leaders_view view;
+  for (const auto& [id, report] : reports_) {
+    auto& led = view[id];
+    for (const auto& load : report.led) {
+      auto led_for = static_cast<std::int64_t>(std::min<std::uint64_t>(load.led_for_seconds, 86'400));
+      led.push_back(
+        {load.partition, static_cast<double>(load.operations_per_second), std::chrono::seconds{led_for}, successors});
+      const auto* partition = map_->find(load.partition);
+      std::erase_if(led.back().successors, [&, leader = id](node_id to) {
+        return to == leader || (partition != nullptr && !partition->placement.votes(to));
+      });
+      if (partition != nullptr)
+        follow_preference(led.back(), id, map_->preference_of(*partition));
+    }
+  }
+  std::erase_if(rests_, [this](const auto& entry) { return entry.second <= now_; });
+  std::set<partition_id> resting;
+  for (const auto& [id, until] : rests_)
+    resting.insert(id);
+  moves_ = plan_balance(nodes, view, resting, options_.plan);
+  std::ranges::reverse(moves_);
+  counters_.planned += moves_.size();
+  reports_.clear();
+  start_transfers();
+}
+
+/// Restricts the successors to preferred nodes. If none of them can lead now, the partition moves like any other.
+void balance_core::follow_preference(led_partition& led, node_id leader, const leader_preference& preferred) const {
+  auto is_preferred = [&](node_id id) {
+    const auto* member = map_->roster.find(id);
+    return preferred.node ? is_same_node(id, preferred.node) : member != nullptr && member->zone == preferred.zone;
+  };
+  if (!preferred.is_set())
+    return;
+  auto is_well_led = is_preferred(leader);
+  if (!is_well_led && std::ranges::none_of(led.successors, is_preferred))
+    return;
+  std::erase_if(led.successors, [&](node_id id) { return !is_preferred(id); });
+  led.misplaced = !is_well_led;
+}
+
+void balance_core::start_transfers() {
+  while (!moves_.empty() && requests_.size() < options_.transfers_max) {
+    auto move = moves_.back();
+    moves_.pop_back();
+    if (is_avoided(move.to))
+      continue;
+    rests_[move.partition] = now_ + options_.cooldown;
+    requests_.send(move, handover_request{move.partition, move.to});
+  }
+  if (moves_.empty() && requests_.size() == 0)
+    next_round_ = now_ + options_.interval;
+}
+
+bool balance_core::is_avoided(node_id id) const {
+  auto found = avoided_.find(id);
+  return found != avoided_.end() && found->second.until > now_;
+}
+
+} // namespace kommander

@@ -1,0 +1,123 @@
+#include "actors/coordinator/placement/placement_planner.hpp"
+
+#include "actors/common/node_sets.hpp"
+#include "actors/replicated/placement_steps.hpp"
+#include "actors/replicated/replica_choice.hpp"
+
+namespace kommander {
+
+namespace {
+
+class planner {
+public:
+  planner(const partition_map& map, const std::vector<node_id>& alive, const placement_limits& limits)
+    : map_{map},
+      alive_{alive},
+      limits_{limits},
+      voters_{map.roster.in_role(member_role::voter)},
+      nodes_{map, common(alive, voters_)} {
+    for (const auto& partition : map_.partitions) {
+      auto is_settled = partition.placement.phase == placement_phase::settled;
+      changing_ += partition.state != partition_state::removed && !is_settled && can_decide(partition) ? 1 : 0;
+    }
+  }
+
+  std::vector<map_place> run() {
+    auto is_complete = true;
+    for (auto urgent : {true, false})
+      for (const auto& partition : map_.partitions)
+        is_complete = !mend(partition, urgent) && is_complete;
+    if (is_complete && limits_.balance && changing_ == 0)
+      for (const auto& partition : map_.partitions)
+        improve(partition);
+    return std::move(plan_);
+  }
+
+private:
+  [[nodiscard]] bool may_move(const partition_info& partition) const {
+    return partition.state != partition_state::removed && partition.placement.phase != placement_phase::switching
+           && map_.running_at(partition.id) == nullptr;
+  }
+
+  [[nodiscard]] bool have_majority(const std::vector<node_id>& group) const {
+    return group.empty() || 2 * common(group, alive_).size() > group.size();
+  }
+
+  /// True if the partition's group can commit the next step.
+  [[nodiscard]] bool can_decide(const partition_info& partition) const {
+    const auto& placement = partition.placement;
+    return (placement.phase == placement_phase::adding || have_majority(placement.replicas))
+           && have_majority(placement.former);
+  }
+
+  /// True if the new voters of a switch have lost their majority. The group does not switch to them; see
+  /// `next_members`.
+  [[nodiscard]] bool must_turn_back(const partition_placement& placement) const {
+    return placement.phase == placement_phase::switching && !have_majority(placement.replicas)
+           && have_majority(placement.former);
+  }
+
+  /// Moves a partition with a wrong number of replicas, or with `urgent`, with replicas on nodes that do not vote.
+  /// Returns true if it must move, now or later.
+  bool mend(const partition_info& partition, bool urgent) {
+    const auto& placement = partition.placement;
+    auto wanted = replicas_wanted(map_, placement, voters_.size());
+    if (partition.state == partition_state::removed || wanted == 0)
+      return false;
+    const auto& now = placement.is_placed() ? placement.replicas : voters_;
+    auto keep = common(now, voters_);
+    if ((keep.size() < now.size()) != urgent)
+      return false;
+    if (keep.size() == wanted && keep.size() == now.size() && placement.is_placed())
+      return false;
+    if (urgent && must_turn_back(placement))
+      move(partition, placement.former);
+    if (!may_move(partition))
+      return true;
+    if (!can_decide(partition))
+      return false; // until its nodes return
+    auto next = nodes_.choose(wanted, keep);
+    if (next.empty() || next == placement.replicas)
+      return false; // there are no other nodes
+    move(partition, next);
+    return true;
+  }
+
+  void improve(const partition_info& partition) {
+    const auto& placement = partition.placement;
+    if (!may_move(partition) || !placement.is_placed() || !has_room(partition) || !can_decide(partition))
+      return;
+    if (auto next = nodes_.improve(placement.replicas); !next.empty())
+      move(partition, next);
+  }
+
+  [[nodiscard]] bool has_room(const partition_info& partition) const {
+    return partition.placement.phase != placement_phase::settled || changing_ < limits_.moves_max;
+  }
+
+  void move(const partition_info& partition, const std::vector<node_id>& next) {
+    if (!has_room(partition))
+      return;
+    const auto& placement = partition.placement;
+    nodes_.place(placement.replicas, next);
+    changing_ += placement.phase == placement_phase::settled ? 1 : 0;
+    plan_.push_back({partition.id, placement.version, placement_phase::adding, next});
+  }
+
+  const partition_map& map_;
+  std::vector<node_id> alive_;
+  placement_limits limits_;
+  std::vector<node_id> voters_;
+  replica_choice nodes_;
+  std::size_t changing_ = 0; ///< Number of partitions with replicas that change.
+  std::vector<map_place> plan_;
+};
+
+} // namespace
+
+std::vector<map_place> plan_placement(const partition_map& map, const std::vector<node_id>& alive,
+                                      const placement_limits& limits) {
+  return planner{map, alive, limits}.run();
+}
+
+} // namespace kommander

@@ -1,0 +1,143 @@
+#include "actors/offline/backup_files.hpp"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include "actors/common/entry_line.hpp"
+#include "actors/common/running_digest.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// The state file begins with the length of the library's state, as snapshots do.
+constexpr std::size_t length_bytes = 4;
+
+failure damaged_file(const std::string& path, const std::string& why) {
+  return {status::storage_failed, path + " is damaged: " + why + ". Use another backup"};
+}
+
+/// Limits for a crafted backup: the largest record of a log, its line in base64, and an index far from an overflow.
+constexpr std::size_t library_bytes_max = std::size_t{1} << 30;
+constexpr std::size_t line_bytes_max = std::size_t{3} << 29;
+constexpr log_index restored_index_max{std::uint64_t{1} << 62};
+
+/// Reads up to a line break. It stops early at the limit and within a hole of the file, so that `line` is invalid.
+bool read_line(std::ifstream& file, std::string& line) {
+  std::array<char, std::size_t{1} << 14> piece;
+  line.clear();
+  while (file.getline(piece.data(), piece.size()), file.gcount() > 0) {
+    auto is_cut = file.fail() && !file.eof() && !file.bad();
+    std::string_view part{piece.data(), static_cast<std::size_t>(file.gcount()) - (file.good() ? 1 : 0)};
+    line += part;
+    if (!is_cut || line.size() > line_bytes_max || part.find('\0') != std::string_view::npos)
+      return true;
+    file.clear();
+  }
+  return !line.empty();
+}
+
+} // namespace
+
+std::string state_file_of(const std::string& folder, partition_id id) {
+  return (std::filesystem::path{folder} / ("partition-" + to_string(id) + ".state")).string();
+}
+
+std::string log_file_of(const std::string& folder, partition_id id) {
+  return (std::filesystem::path{folder} / ("partition-" + to_string(id) + ".log")).string();
+}
+
+result<std::ifstream> open_regular(const std::string& path) {
+  std::error_code error;
+  auto kind = std::filesystem::status(path, error);
+  if (!error && !std::filesystem::is_regular_file(kind))
+    return damaged_file(path, "it is no regular file");
+  std::ifstream file;
+  if (!error)
+    file.open(path, std::ios::binary);
+  if (!file.is_open())
+    return failure{status::storage_failed, "the backup is incomplete: " + path + " cannot be read"};
+  return file;
+}
+
+result<file_digest> digest_of(const std::string& path) {
+  auto opened = open_regular(path);
+  if (!opened)
+    return opened.error();
+  auto& file = *opened;
+  running_digest digest;
+  std::uint64_t total = 0;
+  std::array<char, std::size_t{1} << 16> buffer;
+  while (file.read(buffer.data(), buffer.size()), file.gcount() > 0) {
+    auto size = static_cast<std::size_t>(file.gcount());
+    digest.add({buffer.data(), size});
+    total += size;
+  }
+  if (file.bad())
+    return failure{status::storage_failed, path + " cannot be read"};
+  return file_digest{total, digest.text()};
+}
+
+result<std::optional<state_file>> state_file::open(const std::string& path) {
+  std::error_code error;
+  if (!std::filesystem::exists(path, error) && !error)
+    return std::optional<state_file>{};
+  auto opened = open_regular(path);
+  if (!opened)
+    return opened.error();
+  auto size = std::filesystem::file_size(path, error);
+  state_file found;
+  found.path_ = path;
+  found.file_ = std::move(*opened);
+  std::array<char, length_bytes> head{};
+  found.file_.read(head.data(), head.size());
+  std::size_t length = 0;
+  for (std::size_t i = 0; i < head.size(); ++i)
+    length |= std::size_t{static_cast<std::uint8_t>(head[i])} << (8 * i);
+  if (error || !found.file_ || length > std::min<std::uint64_t>(size - length_bytes, library_bytes_max))
+    return damaged_file(path, "it ends within the library's state");
+  std::string content(length, '\0');
+  found.file_.read(content.data(), static_cast<std::streamsize>(length));
+  auto library = found.file_ ? replicated_state::decode(bytes{std::move(content)}) : std::nullopt;
+  if (!library || library->index() > restored_index_max)
+    return damaged_file(path, "the library's state in it is invalid, or of another version of the library");
+  found.library = std::move(*library);
+  found.machine_bytes = size - length_bytes - length;
+  return std::optional{std::move(found)};
+}
+
+result<bytes> state_file::read(std::size_t bytes_max) {
+  std::string content(bytes_max, '\0');
+  file_.read(content.data(), static_cast<std::streamsize>(bytes_max));
+  if (file_.bad())
+    return damaged_file(path_, "it cannot be read");
+  content.resize(static_cast<std::size_t>(file_.gcount()));
+  return bytes{std::move(content)};
+}
+
+result<done> read_log_file(const std::string& path, log_index first, const std::function<result<done>(entry&&)>& take) {
+  auto file = open_regular(path);
+  if (!file)
+    return file.error();
+  std::size_t number = 0;
+  for (std::string line; read_line(*file, line);) {
+    ++number;
+    if (line.empty())
+      continue; // keeps an idle connection alive
+    auto where = "line " + std::to_string(number);
+    auto next = parse_entry_line(line);
+    if (!next)
+      return damaged_file(path, where + ": " + next.error().message);
+    if (next->index != first)
+      return damaged_file(path, where + " has entry " + to_string(next->index) + " instead of " + to_string(first));
+    ++first;
+    if (auto taken = take(std::move(*next)); !taken)
+      return taken;
+  }
+  if (!file->eof())
+    return damaged_file(path, "it cannot be read after line " + std::to_string(number));
+  return done{};
+}
+
+} // namespace kommander

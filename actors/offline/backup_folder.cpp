@@ -1,0 +1,322 @@
+#include "actors/offline/backup_folder.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+#include <map>
+
+#include <nlohmann/json.hpp>
+
+#include "actors/offline/backup_files.hpp"
+#include "actors/common/entry_line.hpp"
+#include "actors/common/log_metadata.hpp"
+#include "actors/common/running_digest.hpp"
+#include "actors/node/hosted_record.hpp"
+
+namespace kommander {
+
+namespace {
+
+using json = nlohmann::ordered_json;
+
+constexpr int folder_format = 1;
+
+/// Limits of a manifest. They suffice for more than 100,000 partitions.
+constexpr std::uint64_t manifest_bytes_max = std::uint64_t{64} << 20;
+constexpr std::size_t manifest_depth_max = 8;
+constexpr std::size_t manifest_values_max = 2'000'000;
+
+failure take_again(const std::string& why) {
+  return {status::errored, "the backup is not usable: " + why + ". Take it again"};
+}
+
+// -- the partitions ---------------------------------------------------------------------------------------------------
+
+struct folded_partition {
+  backup_partition info;
+  replicated_state end;          ///< Library's state at the time of the backup.
+  bool begins_operation = false; ///< True if an operation has begun after the exported state.
+};
+
+/// `birth`: the partition as it was created; id 0: partition 0.
+result<folded_partition> fold(const std::string& folder, const partition_info& birth, std::uint64_t milliseconds) {
+  folded_partition found{{birth.id, {}, {}, 0, 0}, replicated_state{{}, birth}};
+  auto state = state_file::open(state_file_of(folder, birth.id));
+  if (!state)
+    return state.error();
+  if (*state) {
+    found.end = std::move((*state)->library);
+    found.info.state = found.end.index();
+    found.info.state_bytes = (*state)->machine_bytes;
+  }
+  auto take = [&](entry&& next) -> result<done> {
+    auto command = !birth.id && next.kind == entry_kind::control ? decode_map_command(next.payload) : std::nullopt;
+    found.begins_operation = found.begins_operation || (command && std::holds_alternative<map_begin>(*command));
+    if (milliseconds != 0 && next.time.milliseconds() > milliseconds)
+      return take_again("entry " + to_string(next.index) + " of partition " + to_string(birth.id)
+                        + " is later than the backup");
+    found.end.commit(std::move(next));
+    return done{};
+  };
+  auto path = log_file_of(folder, birth.id);
+  if (auto read = read_log_file(path, found.end.index() + 1, take); !read)
+    return read.error();
+  found.info.last = found.end.index();
+  found.info.log_bytes = std::filesystem::file_size(path);
+  return found;
+}
+
+/// Returns the reason why a partition does not fit the map; empty: it fits.
+std::string misfit(const partition_info& expected, const replicated_state& found) {
+  const auto& owner = found.owner();
+  if (owner.fence() || !owner.serves())
+    return "its keys were moving";
+  if (owner.current() != expected.current)
+    return "it has generation " + to_string(owner.current()) + ", but the partition map has "
+           + to_string(expected.current);
+  return {};
+}
+
+/// Names the key hashes without an owner.
+void warn_of_gaps(const partition_map& map, std::vector<std::string>& warnings) {
+  std::vector<hash_range> owned;
+  for (const auto& partition : map.partitions)
+    if (partition.routed && partition.state != partition_state::removed)
+      owned.push_back(partition.range);
+  std::ranges::sort(owned);
+  std::uint64_t next = 0;
+  auto note = [&](std::uint64_t end) {
+    if (next < end)
+      warnings.push_back("key hashes " + std::to_string(next) + " to " + std::to_string(end - 1)
+                         + " have no partition, as in the cluster at the time of the backup");
+  };
+  for (const auto& range : owned) {
+    note(range.first);
+    next = std::uint64_t{range.last} + 1;
+  }
+  note(std::uint64_t{key_hash_max} + 1);
+}
+
+// -- the manifest -----------------------------------------------------------------------------------------------------
+
+std::string manifest_path(const std::string& folder) {
+  return (std::filesystem::path{folder} / "manifest.json").string();
+}
+
+std::string manifest_digest(const json& content) {
+  running_digest digest;
+  digest.add(content.dump());
+  return digest.text();
+}
+
+/// Adds the digests of a partition's files.
+result<done> describe_files(const std::string& folder, const backup_partition& partition, json& to) {
+  for (const auto& path : {state_file_of(folder, partition.partition), log_file_of(folder, partition.partition)}) {
+    if (!std::filesystem::exists(path) && !partition.state)
+      continue;
+    auto digest = digest_of(path);
+    if (!digest)
+      return digest.error();
+    to.push_back({{"file", std::filesystem::path{path}.filename().string()},
+                  {"bytes", digest->bytes},
+                  {"xxh3", std::move(digest->hash)}});
+  }
+  return done{};
+}
+
+result<json> describe(const std::string& folder, const backup_report& report) {
+  auto files = json::array();
+  auto partitions = json::array();
+  auto members = json::array();
+  for (const auto& member : report.map.roster.members)
+    members.push_back({{"name", member.name}, {"address", to_string(member.address)}});
+  for (const auto& partition : report.partitions) {
+    partitions.push_back({{"id", partition.partition.value()},
+                          {"state_index", partition.state.value()},
+                          {"last_index", partition.last.value()}});
+    if (auto described = describe_files(folder, partition, files); !described)
+      return described.error();
+  }
+  return json{
+    {"format", folder_format},       {"time_ms", report.milliseconds}, {"cluster", cluster_text(report.map.cluster)},
+    {"members", std::move(members)}, {"partitions", partitions},       {"files", std::move(files)}};
+}
+
+result<done> synced(const std::string& path) {
+  auto file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  auto is_synced = file >= 0 && ::fsync(file) == 0;
+  std::string why = std::strerror(errno);
+  if (file >= 0)
+    ::close(file);
+  return is_synced ? result<done>{done{}} : failure{status::storage_failed, "cannot sync " + path + ": " + why};
+}
+
+/// Syncs all files before the manifest exists, and the manifest before it has its name.
+result<done> write_manifest(const std::string& folder, const json& content) {
+  for (const auto& file : content["files"])
+    if (auto good = synced((std::filesystem::path{folder} / file["file"].get<std::string>()).string()); !good)
+      return good;
+  auto path = manifest_path(folder);
+  auto fresh = path + ".new";
+  std::ofstream out{fresh, std::ios::binary | std::ios::trunc};
+  out << json{{"digest", manifest_digest(content)}, {"backup", content}}.dump(1) << '\n';
+  out.close();
+  if (!out)
+    return failure{status::storage_failed, "cannot write " + fresh};
+  if (auto good = synced(fresh); !good)
+    return good;
+  if (std::rename(fresh.c_str(), path.c_str()) != 0)
+    return failure{status::storage_failed, "cannot rename " + fresh + ": " + std::strerror(errno)};
+  return synced(folder);
+}
+
+/// Checked content of a manifest.
+struct manifest {
+  std::uint64_t milliseconds = 0;
+  std::map<std::string, file_digest> files; ///< By path.
+};
+
+/// True for the names of a backup's files. Others could lead out of the folder.
+bool is_file_name(const std::string& name) {
+  constexpr std::string_view begin = "partition-";
+  auto end = name.find_first_not_of("0123456789", begin.size());
+  return name.starts_with(begin) && end != std::string::npos
+         && (name.substr(end) == ".state" || name.substr(end) == ".log");
+}
+
+/// Unset: a field is missing, or has a wrong type or value.
+std::optional<manifest> manifest_of(const std::string& folder, json& content) {
+  if (!content["time_ms"].is_number_unsigned() || !content["files"].is_array())
+    return std::nullopt;
+  manifest found{content["time_ms"].get<std::uint64_t>(), {}};
+  if (found.milliseconds > hlc_timestamp{UINT64_MAX, 0}.milliseconds())
+    return std::nullopt;
+  for (auto& each : content["files"]) {
+    if (!each.is_object() || !each["file"].is_string() || !each["bytes"].is_number_unsigned()
+        || !each["xxh3"].is_string() || !is_file_name(each["file"].get<std::string>()))
+      return std::nullopt;
+    auto path = (std::filesystem::path{folder} / each["file"].get<std::string>()).string();
+    found.files[path] = {each["bytes"].get<std::uint64_t>(), each["xxh3"].get<std::string>()};
+  }
+  return found;
+}
+
+result<manifest> read_manifest(const std::string& folder) {
+  auto path = manifest_path(folder);
+  if (!std::filesystem::exists(path))
+    return failure{status::storage_failed, "there is no " + path + ": the folder is no complete backup"};
+  auto file = open_regular(path);
+  if (!file)
+    return file.error();
+  failure damaged{status::storage_failed, path + " is damaged. Use another backup"};
+  if (std::filesystem::file_size(path) > manifest_bytes_max)
+    return damaged;
+  std::string text{std::istreambuf_iterator<char>{*file}, {}};
+  if (!is_modest_json(text, manifest_depth_max, manifest_values_max))
+    return damaged;
+  auto all = json::parse(text, nullptr, false);
+  if (!all.is_object() || !all.contains("backup") || !all.contains("digest") || !all["backup"].is_object()
+      || all["digest"] != manifest_digest(all["backup"]))
+    return damaged;
+  if (auto format = all["backup"]["format"]; format != folder_format)
+    return failure{status::storage_failed, path + " has format " + format.dump().substr(0, 20)
+                                             + ", but this version reads only " + std::to_string(folder_format)};
+  auto found = manifest_of(folder, all["backup"]);
+  return found ? result<manifest>{std::move(*found)} : damaged;
+}
+
+result<done> check_file(const std::string& path, const file_digest& expected) {
+  std::error_code unknown;
+  if (auto size = std::filesystem::file_size(path, unknown); !unknown && size != expected.bytes)
+    return failure{status::storage_failed, path + " is damaged: it has " + std::to_string(size) + " bytes instead of "
+                                             + std::to_string(expected.bytes) + ". Use another backup"};
+  auto found = digest_of(path);
+  if (!found)
+    return found.error();
+  if (*found != expected)
+    return failure{status::storage_failed, path + " is damaged: its digest is wrong. Use another backup"};
+  return done{};
+}
+
+} // namespace
+
+result<backup_content> read_backup(const std::string& folder, std::uint64_t milliseconds) {
+  auto system = fold(folder, {}, milliseconds);
+  if (!system)
+    return system.error();
+  backup_content content{{milliseconds, system->end.map().map(), {system->info}, {}}, system->end.map()};
+  auto& report = content.report;
+  if (!report.map.version)
+    return take_again("partition 0 has no partition map");
+  for (const auto& operation : report.map.operations)
+    if (!is_over(operation.phase))
+      return take_again("operation " + to_string(operation.id) + " was moving keys");
+  if (system->begins_operation && system->info.state)
+    return take_again("the partitions have changed in the meantime");
+  for (const auto& partition : report.map.partitions) {
+    if (partition.state == partition_state::removed)
+      continue;
+    if (!std::filesystem::exists(log_file_of(folder, partition.id)))
+      return take_again("partition " + to_string(partition.id) + " was created in the meantime");
+    auto found = fold(folder, birth_of(partition), milliseconds);
+    if (!found)
+      return found.error();
+    if (auto why = misfit(partition, found->end); !why.empty())
+      return take_again("partition " + to_string(partition.id) + ": " + why);
+    report.partitions.push_back(found->info);
+  }
+  warn_of_gaps(report.map, report.warnings);
+  if (system->end.lacks())
+    report.warnings.emplace_back("the application's data in partition 0 are missing: no state machine exports them");
+  return content;
+}
+
+result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds) {
+  return without_exceptions(folder, [&]() -> result<backup_report> {
+    auto content = read_backup(folder, milliseconds);
+    if (!content)
+      return content.error();
+    auto described = describe(folder, content->report);
+    if (!described)
+      return described.error();
+    if (auto written = write_manifest(folder, *described); !written)
+      return written.error();
+    content->report.map = without_disks(std::move(content->report.map));
+    return std::move(content->report);
+  });
+}
+
+result<backup_report> check_backup(const std::string& folder) {
+  return without_exceptions(folder, [&]() -> result<backup_report> {
+    auto content = read_sealed_backup(folder);
+    if (!content)
+      return content.error();
+    content->report.map = without_disks(std::move(content->report.map));
+    return std::move(content->report);
+  });
+}
+
+result<backup_content> read_sealed_backup(const std::string& folder) {
+  auto listed = read_manifest(folder);
+  if (!listed)
+    return listed.error();
+  for (const auto& [path, expected] : listed->files)
+    if (auto checked = check_file(path, expected); !checked)
+      return checked.error();
+  auto content = read_backup(folder, listed->milliseconds);
+  if (!content)
+    return content;
+  for (const auto& each : content->report.partitions)
+    for (const auto& path : {state_file_of(folder, each.partition), log_file_of(folder, each.partition)})
+      if (std::filesystem::exists(path) && !listed->files.contains(path))
+        return failure{status::storage_failed, path + " is not in the manifest. Use another backup"};
+  return content;
+}
+
+} // namespace kommander

@@ -1,0 +1,412 @@
+// Recovery after the permanent loss of a majority of the voters: one survivor becomes the only voter of each group.
+//
+// The order of the steps ensures that after a crash between two of them the node either has no quorum, or has one only
+// in the new cluster:
+//  1. Store the old id of the cluster, which the state machines have stored with their data.
+//  2. Store the new id. From then on, this node and all others reject each other.
+//  3. Store a record of the intended changes.
+//  4. Give each group its new configuration, in one write.
+//  5. Mark the record as complete.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <optional>
+#include <set>
+
+#include <spdlog/fmt/chrono.h>
+#include <spdlog/fmt/fmt.h>
+
+#include "actors/common/log_metadata.hpp"
+#include "actors/common/node_sets.hpp"
+#include "actors/coordinator/founding/founding_actor.hpp"
+#include "actors/node/node_log.hpp"
+#include "actors/raft/configuration.hpp"
+#include "actors/replicated/map_command.hpp"
+#include "actors/replicated/map_state.hpp"
+#include "actors/replicated/replicated_state.hpp"
+#include "kommander/raft.hpp"
+
+namespace kommander {
+
+namespace {
+
+constexpr std::size_t reason_bytes_max = 1000;
+
+struct stored_group {
+  partition_id partition;
+  recovered_partition found;
+  group_configuration present;
+
+  [[nodiscard]] log_position last() const {
+    return {found.last, found.terms.empty() ? found.boundary.term : found.terms.back().term};
+  }
+
+  /// Returns all voters, including the old ones of a joint configuration.
+  [[nodiscard]] std::vector<node_id> voters() const {
+    return united(present.voters, present.old_voters);
+  }
+
+  /// True if `self` has a quorum alone and a complete log, so there is nothing to recover.
+  [[nodiscard]] bool is_complete_alone(node_id self) const {
+    return present.is_only_voter(self) && found.damage.empty() && !found.state.incomplete
+           && check_vote(partition, found);
+  }
+};
+
+/// Log of a stopped node.
+struct stopped_node {
+  std::unique_ptr<wal> log;
+  std::string cluster_id;
+  node_id self;
+  std::uint64_t cluster = 0;
+  std::uint32_t recoveries = 0;     ///< Number of earlier recoveries of this log.
+  std::vector<stored_group> groups; ///< The first one is partition 0.
+  std::vector<node_info> members;   ///< Nodes with known names.
+  map_state map;
+};
+
+/// Returns the name of a member, or `prefix` and its number.
+std::string name_in(const stopped_node& node, node_id id, const std::string& prefix = "node ") {
+  auto is_named = [id](const node_info& member) { return is_same_node(member.id, id) && !member.name.empty(); };
+  auto found = std::ranges::find_if(node.members, is_named);
+  return found != node.members.end() ? found->name : prefix + to_string(without_disk(id));
+}
+
+std::string voters_text(const stopped_node& node, const std::vector<node_id>& voters) {
+  std::string names;
+  for (auto id : without_disks(voters))
+    names += (names.empty() ? "" : ",") + name_in(node, id, "");
+  return names.empty() ? "none" : names;
+}
+
+// -- reading ------------------------------------------------------------------------------------------------------
+
+result<done> read_groups(stopped_node& node, const std::string& first_members) {
+  auto hosted = load_hosted_record(*node.log);
+  if (!hosted)
+    return hosted.error();
+  auto first = parse_first_members(first_members);
+  if (!first)
+    return first.error();
+  std::map<partition_id, std::vector<node_id>> initial_voters{{partition_id{}, std::move(*first)}};
+  for (const auto& [id, partition] : hosted->partitions)
+    if (!partition.ending && !partition.away)
+      initial_voters.emplace(id, partition.birth.initial_voters);
+  for (const auto& [id, voters] : initial_voters) {
+    auto found = recover_partition(*node.log, id, 2); // `objection` reports damage
+    if (!found)
+      return found.error();
+    if (found->damage.empty())
+      found->damage = node.log->loss().evidence;
+    configuration_history history{group_configuration::of(voters), found->configs};
+    if (!history.ok())
+      return unreadable_value("partition " + to_string(id) + ": a configuration in its log");
+    node.groups.push_back({id, std::move(*found), history.current()});
+  }
+  return done{};
+}
+
+/// Returns the newest partition map in the log, as far as it is readable.
+map_state newest_map(const stopped_node& node) {
+  constexpr std::size_t read_bytes_max = std::size_t{4} << 20;
+  const auto& system = node.groups.front().found;
+  map_state state;
+  auto next = system.boundary.index + 1;
+  if (system.kept)
+    if (auto kept = replicated_state::decode(system.kept->data)) {
+      state = kept->map();
+      next = std::max(next, system.kept->index + 1);
+    }
+  while (next <= system.last) {
+    auto entries = node.log->read(partition_id{}, next, system.last, read_bytes_max);
+    if (!entries || entries->empty())
+      break;
+    for (const auto& entry : *entries)
+      if (auto command = entry.kind == entry_kind::control ? decode_map_command(entry.payload) : std::nullopt)
+        state.apply(entry.index, *command);
+    next = entries->back().index + 1;
+  }
+  return state;
+}
+
+result<stopped_node> read_node(const wal_factory& factory) {
+  stopped_node node;
+  auto log = open_log(factory);
+  if (!log)
+    return log.error();
+  node.log = std::move(*log);
+  std::string id;
+  std::string first_members;
+  std::string recoveries;
+  for (auto [key, value] : {std::pair{"cluster_id", &node.cluster_id}, std::pair{recoveries_key, &recoveries},
+                            std::pair{node_id_key, &id}, std::pair{first_members_key, &first_members}}) {
+    auto stored = node.log->get_metadata(key);
+    if (!stored)
+      return stored.error();
+    *value = *stored;
+  }
+  auto ids = parse_node_list(id);
+  if (!ids || ids->size() != 1)
+    return invalid_argument("the log has never been used by a node, so there is nothing to recover");
+  node.self = ids->front();
+  std::from_chars(recoveries.data(), recoveries.data() + recoveries.size(), node.recoveries);
+  auto cluster = read_cluster(*node.log);
+  if (!cluster)
+    return cluster.error();
+  node.cluster = *cluster;
+  if (auto read = read_groups(node, first_members); !read)
+    return read.error();
+  node.map = newest_map(node);
+  for (const auto& member : node.map.map().roster.members)
+    node.members.push_back({without_disk(member.id), member.address, member.name});
+  return node;
+}
+
+result<recovery_report> describe(stopped_node& node) {
+  recovery_report report;
+  report.cluster_id = node.cluster_id;
+  report.members = node.members;
+  report.node = without_disk(node.self);
+  report.cluster = node.cluster != 0 ? cluster_text(node.cluster) : std::string{};
+  for (const auto& group : node.groups)
+    report.groups.push_back({group.partition, group.found.state.current_term, group.last(), group.found.commit,
+                             without_disks(group.voters()), group.found.state.incomplete || group.found.vote_lost,
+                             group.found.damage});
+  for (std::uint32_t i = 1; i <= node.recoveries; ++i) {
+    auto audit = node.log->get_metadata(audit_key(i));
+    if (!audit)
+      return audit.error();
+    if (!audit->empty()) // empty if this node joined after that recovery
+      report.audit.push_back(std::move(*audit));
+  }
+  return report;
+}
+
+// -- checks -------------------------------------------------------------------------------------------------------
+
+result<done> check_request(const stopped_node& node, const recovery_request& request) {
+  if (!is_same_node(request.survivor, node.self))
+    return invalid_argument("the log belongs to " + name_in(node, node.self) + ", but the request names "
+                            + name_in(node, request.survivor) + " as the survivor: use the survivor's own log");
+  if (request.reason.empty() || request.reason.size() > reason_bytes_max)
+    return invalid_argument("the reason has " + std::to_string(request.reason.size())
+                            + " bytes, but must have 1 to 1000: the log records it");
+  // Only the state machine may know of a loss, so a forced recovery needs no sign in the log.
+  auto is_complete = [&](const stored_group& group) { return group.is_complete_alone(node.self); };
+  if (!request.force && std::ranges::all_of(node.groups, is_complete))
+    return invalid_argument(name_in(node, node.self)
+                            + " is already the only voter of all its partitions: start it without a recovery");
+  return done{};
+}
+
+/// Returns the reason against the recovery of a group, or an empty text. `perhaps_alive` includes this node.
+std::string objection(const stored_group& group, const stopped_node& node, const std::vector<node_id>& perhaps_alive) {
+  auto prefix = "partition " + to_string(group.partition) + ": ";
+  if (!group.found.damage.empty())
+    return prefix + "the log is damaged (" + group.found.damage + "); another survivor may have a more complete log";
+  if (group.found.state.incomplete)
+    return prefix + "this node has lost entries before, and has not received them again";
+  if (group.found.state == hard_state{} && !group.found.last)
+    return prefix + "the log is empty";
+  if (group.present.is_only_voter(node.self))
+    return {};
+  if (!group.present.is_voter(node.self))
+    return prefix + "this node is not one of its voters (" + voters_text(node, group.voters()) + ")";
+  if (tally(group.present, perhaps_alive, {}) == vote_result::won)
+    return prefix + "a majority of its voters (" + voters_text(node, group.voters())
+           + ") may be alive: this node, voters that accept connections, and voters without an address in the request "
+             "(--members)";
+  return {};
+}
+
+/// Checks whether the other voters are down, and adds the results to the report. Returns the reasons against recovery.
+std::vector<std::string> check_losses(const stopped_node& node, const recovery_request& request,
+                                      recovery_report& report) {
+  std::set<node_id> others;
+  for (const auto& group : node.groups)
+    for (auto id : group.voters())
+      others.insert(id);
+  others.erase(node.self);
+  std::vector<node_info> asked;
+  for (const auto& member : request.members)
+    if (std::ranges::any_of(others, [&](node_id id) { return is_same_node(id, member.id); }))
+      asked.push_back(member);
+  report.reachable = find_listening(asked, request.timeout);
+  std::vector<node_id> perhaps_alive{node.self};
+  for (auto id : others) {
+    auto is_it = [id](const node_info& member) { return is_same_node(member.id, id); };
+    auto reached = std::ranges::find_if(report.reachable, is_it);
+    if (reached == report.reachable.end() && std::ranges::any_of(asked, is_it))
+      continue;
+    perhaps_alive.push_back(id);
+    auto name = name_in(node, id);
+    report.warnings.push_back(reached != report.reachable.end()
+                                ? name + " accepts connections at " + to_string(reached->address)
+                                    + ": stop it, and delete its log"
+                                : name + " is a voter, but the request has no address for it, so it was not checked");
+  }
+  std::vector<std::string> objections;
+  for (const auto& partition : node.map.map().partitions)
+    if (partition.state != partition_state::removed && partition.placement.is_placed()
+        && !partition.placement.hosts(node.self))
+      objections.push_back("partition " + to_string(partition.id) + ": it was on nodes "
+                           + voters_text(node, partition.placement.replicas)
+                           + ", and this log has none of its entries; its data would be lost");
+  for (const auto& group : node.groups)
+    if (auto text = objection(group, node, perhaps_alive); !text.empty())
+      objections.push_back(std::move(text));
+  report.warnings.insert(report.warnings.end(), objections.begin(), objections.end());
+  return objections;
+}
+
+failure refusal(const std::vector<std::string>& objections, const stopped_node& node, const recovery_report& report) {
+  std::string text = "the cluster was not recovered, and nothing was changed";
+  for (const auto& objection : objections)
+    text += "; " + objection;
+  for (const auto& peer : report.reachable)
+    text += "; " + name_in(node, peer.id) + " accepts connections at " + to_string(peer.address);
+  return {status::insufficient_voters, text + ". To recover nevertheless, force it (--force)"};
+}
+
+// -- changes ------------------------------------------------------------------------------------------------------
+
+/// Makes this node the only voter, in a new term above all terms in the log. Removes damaged entries.
+partition_write rewrite(const stored_group& group, node_id self) {
+  auto last = group.last();
+  auto term = std::max(group.found.state.current_term, last.term) + 1;
+  partition_write write;
+  write.partition = group.partition;
+  write.state = hard_state{term, self};
+  write.truncate_from = group.found.damaged_at ? group.found.last + 1 : log_index{};
+  write.commit = group.found.commit;
+  write.entries.push_back(
+    {last.index + 1, term, {}, entry_kind::config, recovery_entry_type, encode(group_configuration::of({self}))});
+  return write;
+}
+
+/// Returns all members in the log, without this node.
+std::set<node_id> lost_members(const stopped_node& node) {
+  std::set<node_id> all;
+  for (const auto& group : node.groups) {
+    auto members = configuration_history{group.present, group.found.configs}.members_from(log_index{});
+    all.insert(members.begin(), members.end());
+  }
+  if (const auto& kept = node.groups.front().found.kept)
+    if (auto state = replicated_state::decode(kept->data))
+      for (const auto& member : state->map().map().roster.members)
+        all.insert(member.id);
+  all.erase(node.self);
+  return all;
+}
+
+/// Returns the next step of a placement towards `self` alone. The node hosts the partition after each step.
+std::optional<map_place> step_towards(const partition_info& partition, node_id self) {
+  const auto& now = partition.placement;
+  auto is_there = now.replicas == std::vector{self};
+  auto step = [&](placement_phase to, std::vector<node_id> replicas = {}) {
+    return map_place{partition.id, now.version, to, std::move(replicas)};
+  };
+  if (partition.state == partition_state::removed || !now.is_placed() || !now.hosts(self)
+      || (is_there && now.phase == placement_phase::settled))
+    return std::nullopt;
+  if (now.phase != placement_phase::switching)
+    return is_there ? step(placement_phase::switching) : step(placement_phase::adding, {self});
+  return std::ranges::binary_search(now.replicas, self) ? step(placement_phase::settled)
+                                                        : step(placement_phase::adding, now.former);
+}
+
+/// Removes the lost members from the roster. Otherwise, the leader of partition 0 would place replicas on them again. A
+/// change that does not apply to a member has no effect.
+void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_write& system) {
+  auto state = node.map;
+  auto last = system.entries.back();
+  auto append = [&](const map_command& command) {
+    system.entries.push_back({++last.index, last.term, {}, entry_kind::control, {}, encode(command), {}});
+    return state.apply(last.index, command).changed;
+  };
+  append(member_change{member_step::stay, node.self, {}, {}, false, {}});
+  append(member_change{member_step::promote, node.self, {}, {}, false, {}});
+  for (const auto& partition : node.map.map().partitions) // a member with replicas cannot leave
+    for (auto step = step_towards(partition, node.self); step && append(*step);)
+      step = step_towards(*state.map().find(partition.id), node.self);
+  for (auto id : lost_members(node)) {
+    append(member_change{member_step::leave, id, {}, {}, true, {}});
+    append(member_change{member_step::remove, id, {}, {}, false, {}});
+  }
+  append(map_rename{cluster});
+}
+
+result<done> carry_out(stopped_node& node, const recovery_request& request, recovery_report& report) {
+  auto cluster = random_number();
+  report.cluster = cluster_text(cluster);
+  auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  auto audit =
+    fmt::format("cluster {} ({}), recovered from {} alone on {:%Y-%m-%d %H:%M:%S} UTC{}\nreason: {}\n", report.cluster,
+                node.cluster_id, name_in(node, node.self), fmt::gmtime(std::chrono::system_clock::to_time_t(now)),
+                request.force ? ", forced" : "", request.reason);
+  for (const auto& warning : report.warnings)
+    audit += "warning: " + warning + "\n";
+  std::vector<partition_write> writes;
+  for (const auto& group : node.groups) {
+    // Partition 0 gets the new id of the cluster. A placement may be newer than the map in this log.
+    if (group.partition && group.is_complete_alone(node.self) && !group.present.placed && !request.force)
+      continue;
+    auto& write = writes.emplace_back(rewrite(group, node.self));
+    const auto& entry = write.entries.front();
+    audit +=
+      fmt::format("partition {}: voters {} became {}, with entry {} of term {} after entry {} of term {}\n",
+                  group.partition.value(), voters_text(node, group.voters()), name_in(node, node.self, ""),
+                  entry.index.value(), entry.term.value(), group.last().index.value(), group.last().term.value());
+    if (!group.partition)
+      rewrite_map(node, cluster, write);
+  }
+  auto key = audit_key(node.recoveries + 1);
+  if (auto written = add_former_cluster(*node.log, node.cluster); !written)
+    return written;
+  if (auto written = write_cluster(*node.log, cluster); !written)
+    return written;
+  if (auto written = node.log->set_metadata(recoveries_key, std::to_string(node.recoveries + 1)); !written)
+    return written;
+  if (auto written = node.log->set_metadata(key, audit + "not complete\n"); !written)
+    return written;
+  if (auto written = node.log->write(writes); !written)
+    return written;
+  if (auto forgotten = node.log->forget_loss(); !forgotten)
+    return forgotten;
+  if (auto written = node.log->set_metadata(superseded_key, {}); !written)
+    return written;
+  audit += "complete\n";
+  if (auto written = node.log->set_metadata(key, audit); !written)
+    return written;
+  report.audit.push_back(std::move(audit));
+  return done{};
+}
+
+} // namespace
+
+result<recovery_report> inspect_offline(const wal_factory& log) {
+  auto node = read_node(log);
+  if (!node)
+    return node.error();
+  return describe(*node);
+}
+
+result<recovery_report> recover_offline(const wal_factory& log, const recovery_request& request) {
+  auto node = read_node(log);
+  if (!node)
+    return node.error();
+  node->members.insert(node->members.end(), request.members.begin(), request.members.end());
+  if (auto good = check_request(*node, request); !good)
+    return good.error();
+  auto report = describe(*node);
+  if (!report)
+    return report.error();
+  auto objections = check_losses(*node, request, *report);
+  if (!objections.empty() && !request.force)
+    return refusal(objections, *node, *report);
+  if (auto written = carry_out(*node, request, *report); !written)
+    return written.error();
+  return report;
+}
+
+} // namespace kommander

@@ -1,0 +1,216 @@
+// Writes the log of a new cluster's first node from a backup.
+//
+// A partition with an exported state begins far above its old indexes, so that a state machine with old data still imports
+// it. Its log then has the library's state beside it, the exported state in parts, and the later entries. A partition
+// without an exported state gets its whole log again. In both cases the configurations of the old cluster become no-ops.
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+
+#include "actors/offline/backup_files.hpp"
+#include "actors/offline/backup_folder.hpp"
+#include "actors/common/log_metadata.hpp"
+#include "actors/node/node_log.hpp"
+#include "actors/raft/configuration.hpp"
+#include "actors/replicated/map_command.hpp"
+#include "actors/replicated/restored_part.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Returns an index above those of the old cluster and of each earlier restore, as long as a log gets fewer than a million
+/// entries per second.
+log_index first_index_after(log_index old) {
+  auto seconds = std::chrono::duration_cast<std::chrono::seconds>(std::chrono::system_clock::now().time_since_epoch());
+  return std::max(old + 1, log_index{static_cast<std::uint64_t>(seconds.count()) * 1'000'000});
+}
+
+constexpr std::size_t part_bytes = std::size_t{256} << 10;
+constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
+constexpr raft_term restored_term{1};
+
+/// Writes the log of one partition in bounded pieces.
+class partition_restorer {
+public:
+  partition_restorer(wal& log, partition_id id, node_id self) : log_{log} {
+    next_.partition = id;
+    next_.state = hard_state{restored_term, self};
+  }
+
+  /// Begins the log after the state's entry, with the library's state.
+  void begin(replicated_state library) {
+    last_ = first_index_after(library.index());
+    library.begin_restored_log(last_);
+    next_.install = snapshot_boundary{{last_, restored_term}, false, {}, {}};
+    next_.kept = state_snapshot{last_, library.encode()};
+  }
+
+  /// Writes the exported state of the state machine in parts.
+  result<done> add_state(state_file& from) {
+    auto count = std::max<std::uint64_t>((from.machine_bytes + part_bytes - 1) / part_bytes, 1);
+    auto end = last_ + count;
+    for (std::uint64_t offset = 0; last_ < end;) {
+      auto data = from.read(part_bytes);
+      if (!data)
+        return data.error();
+      auto size = data->size();
+      restored_part part{end, offset, std::move(*data), last_ + 1 == end};
+      offset += size;
+      if (auto added = add({{}, {}, {}, entry_kind::control, {}, encode(part)}); !added)
+        return added;
+    }
+    return done{};
+  }
+
+  /// Writes an entry of the old log. Entries of one proposal must not be in different pieces.
+  result<done> add(entry next) {
+    if (next.kind == entry_kind::config)
+      next = {{}, {}, {}, entry_kind::noop, {}, {}};
+    next.index = ++last_;
+    next.term = restored_term;
+    if (weight_ >= write_bytes_max && !same_proposal(next_.entries.back(), next))
+      if (auto written = flush(); !written)
+        return written;
+    weight_ += next.weight();
+    next_.entries.push_back(std::move(next));
+    return done{};
+  }
+
+  result<done> flush() {
+    next_.commit = next_.entries.empty() ? last_ : next_.entries.back().index;
+    auto written = log_.write({&next_, 1});
+    auto id = next_.partition;
+    next_ = {};
+    next_.partition = id;
+    weight_ = 0;
+    return written;
+  }
+
+private:
+  wal& log_;
+  partition_write next_;
+  log_index last_;
+  std::size_t weight_ = 0;
+};
+
+/// `end`: a last entry for partition 0.
+result<done> restore_partition(wal& log, const std::string& folder, const backup_partition& from, node_id self,
+                               const std::optional<map_command>& end) {
+  partition_restorer to{log, from.partition, self};
+  auto state = state_file::open(state_file_of(folder, from.partition));
+  if (!state)
+    return state.error();
+  if (*state) {
+    auto& exported = **state;
+    auto has_data = exported.machine_bytes > 0 || (exported.library.last_delivered() && !exported.library.lacks());
+    to.begin(exported.library);
+    if (auto added = has_data ? to.add_state(exported) : result<done>{done{}}; !added)
+      return added;
+  }
+  // An entry that an operator has removed stays removed. The decision is in a later configuration.
+  auto path = log_file_of(folder, from.partition);
+  std::set<log_index> removed;
+  auto note = [&](entry&& next) -> result<done> {
+    if (next.kind == entry_kind::config)
+      if (auto group = decode_configuration(next.payload); group && group->skipped)
+        removed.insert(group->skipped);
+    return done{};
+  };
+  if (auto read = read_log_file(path, from.state + 1, note); !read)
+    return read;
+  auto take = [&](entry&& next) {
+    if (removed.contains(next.index)) {
+      next.kind = entry_kind::noop; // the origin stays for the client's session
+      next.payload = {};
+    }
+    return to.add(std::move(next));
+  };
+  if (auto read = read_log_file(path, from.state + 1, take); !read)
+    return read;
+  if (end)
+    if (auto added = to.add({{}, {}, {}, entry_kind::control, {}, encode(*end)}); !added)
+      return added;
+  return to.flush();
+}
+
+/// Writes what the node knows about itself and its partitions.
+result<done> write_identity(wal& log, node_id self, std::uint64_t cluster, const partition_map& map) {
+  hosted_record hosted;
+  hosted.seen = map.version;
+  for (const auto& partition : map.partitions)
+    if (partition.state != partition_state::removed)
+      hosted.partitions.emplace(partition.id, hosted_partition{birth_of(partition)});
+  if (auto written = log.set_metadata(hosted_record::name, encode(hosted)); !written)
+    return written;
+  if (auto written = log.set_metadata(format_key, std::to_string(map.format)); !written)
+    return written;
+  if (auto written = log.set_metadata(first_members_key, format_node_list({self})); !written)
+    return written;
+  return write_cluster(log, cluster);
+}
+
+result<done> check_empty(wal& log) {
+  auto owner = log.get_metadata(node_id_key);
+  if (!owner)
+    return owner.error();
+  auto system = log.recover(partition_id{});
+  if (!system)
+    return system.error();
+  if (!owner->empty() || system->last || system->state.current_term)
+    return invalid_argument("the log is not empty: a restore needs a new one, and never replaces data");
+  return done{};
+}
+
+result<backup_report> restore_all(const wal_factory& factory, const restore_request& request) {
+  if (!request.node.id || request.node.address.host.empty())
+    return invalid_argument("the first node needs a name or number, and the address of its Raft port");
+  auto content = read_sealed_backup(request.folder);
+  if (!content)
+    return content.error();
+  auto log = open_log(factory);
+  if (!log)
+    return log.error();
+  if (auto empty = check_empty(**log); !empty)
+    return empty.error();
+  node_directory names;
+  names.add_name(request.node.id, request.node.name);
+  auto self = bind_node(**log, without_disk(request.node.id), std::nullopt, names);
+  if (!self)
+    return self.error();
+  if (auto marked = (*log)->set_metadata(node_id_key, incomplete_log); !marked)
+    return marked.error();
+  map_restore founding;
+  founding.founder.id = *self;
+  founding.founder.address = request.node.address;
+  founding.founder.name = request.node.name;
+  founding.cluster = random_number();
+  auto& report = content->report;
+  // A state machine may keep its data of the old cluster only if an exported state replaces them.
+  auto replaces = [](const auto& each) { return each.state && (!each.partition || each.state_bytes > 0); };
+  if (std::ranges::all_of(report.partitions, replaces))
+    if (auto written = add_former_cluster(**log, content->map.map().cluster); !written)
+      return written.error();
+  if (auto founded = content->map.apply(log_index{}, founding); founded.code != status::success)
+    return failure{founded.code, std::move(founded.reason)};
+  for (const auto& partition : report.partitions) {
+    auto end = partition.partition ? std::nullopt : std::optional<map_command>{founding};
+    if (auto restored = restore_partition(**log, request.folder, partition, *self, end); !restored)
+      return restored.error();
+  }
+  if (auto written = write_identity(**log, *self, founding.cluster, content->map.map()); !written)
+    return written.error();
+  if (auto finished = (*log)->set_metadata(node_id_key, to_string(*self)); !finished)
+    return finished.error();
+  report.map = without_disks(content->map.map());
+  return std::move(report);
+}
+
+} // namespace
+
+result<backup_report> restore_offline(const wal_factory& factory, const restore_request& request) {
+  return without_exceptions(request.folder, [&] { return restore_all(factory, request); });
+}
+
+} // namespace kommander

@@ -1,0 +1,326 @@
+/// Compares all formats of messages and records with samples of format 1, and starts a node with a log of format 1.
+///
+/// A difference means that members of the previous release could not read this one: add fields with `since`, and raise
+/// `format_max` (kommander/detail/formats.hpp). `KOMMANDER_UPDATE=1 sh tests/run.sh formats` adds new samples.
+#define CAF_SUITE formats
+
+#include "kommander/kommander.hpp"
+#include "kommander/testing/cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <map>
+
+#include "actors/node/hosted_record.hpp"
+#include "actors/node/node_identity.hpp"
+#include "actors/node/node_log.hpp"
+#include "actors/node/status_encoding.hpp"
+#include "actors/peers/node_request.hpp"
+#include "actors/raft/configuration.hpp"
+#include "actors/replicated/map_command.hpp"
+#include "actors/replicated/map_fields.hpp"
+#include "actors/replicated/ownership.hpp"
+#include "actors/replicated/replicated_state.hpp"
+#include "actors/replicated/restored_part.hpp"
+#include "actors/replicated/ticket_table.hpp"
+#include "actors/swim/swim_message.hpp"
+#include "net/codec/frame.hpp"
+#include "net/codec/message_codec.hpp"
+#include "tests/unit/net/messages.hpp"
+#include "tests/support/temporary_directory.hpp"
+
+using namespace kommander;
+
+namespace {
+
+const std::string golden = KOMMANDER_SOURCE_DIR "/tests/process/upgrade/golden";
+const bool updates = std::getenv("KOMMANDER_UPDATE") != nullptr;
+
+std::string hex(std::string_view content) {
+  constexpr char digits[] = "0123456789abcdef";
+  std::string text;
+  for (unsigned char c : content)
+    text += {digits[c >> 4], digits[c & 15]};
+  return text;
+}
+
+std::string from_hex(const std::string& text) {
+  std::string content;
+  for (std::size_t i = 0; i + 1 < text.size(); i += 2)
+    content += static_cast<char>(std::stoi(text.substr(i, 2), nullptr, 16));
+  return content;
+}
+
+struct sample {
+  std::string content;
+  /// Decodes and encodes again. Empty: refused.
+  std::function<std::string(const bytes&)> repeat;
+};
+
+/// `decode` returns an optional.
+template <class T, class F>
+sample sample_of(const T& value, F decode) {
+  auto text_of = [](const auto& x) {
+    auto encoded = encode(x);
+    if constexpr (std::is_same_v<decltype(encoded), bytes>)
+      return std::string{encoded.view()};
+    else
+      return encoded;
+  };
+  return {text_of(value), [=](const bytes& input) {
+            auto found = decode(input);
+            return found ? text_of(*found) : std::string{};
+          }};
+}
+
+sample messages_of(std::uint64_t seed) {
+  test::message_generator make{seed};
+  std::string body;
+  for (int i = 0; i < 50; ++i)
+    net::encode_message(body, make.next(), format_min);
+  return {body, [](const bytes& input) {
+            std::string again;
+            auto found = net::decode_messages(input, test::node_1, test::node_2);
+            for (const auto& message : found.ok() ? *found : std::vector<raft_message>{})
+              net::encode_message(again, message, format_min);
+            return again;
+          }};
+}
+
+/// Message for client processes, as CAF encodes it.
+template <class T>
+sample client_sample(caf::actor_system& system, T value) {
+  return {cafx::save(&system, value), [&system](const bytes& input) {
+            T found;
+            return cafx::load(&system, input.view(), found) ? cafx::save(&system, found) : std::string{};
+          }};
+}
+
+bytes text(const char* content) {
+  return bytes::copy(content);
+}
+
+replicated_state system_state() {
+  replicated_state state;
+  auto add = [&, index = std::uint64_t{0}](const map_command& command) mutable {
+    ++index;
+    state.commit({log_index{index}, raft_term{1}, {index << 22, 1}, entry_kind::control, {}, encode(command), {}});
+  };
+  member_info first{node_id{(9ull << 32) + 1}, {"10.0.0.1", 4000}, "rack-1", member_role::voter, {}};
+  first.name = "n1";
+  first.client = {"10.0.0.1", 4001};
+  auto second = first;
+  second.id = node_id{(9ull << 32) + 2};
+  second.name = "n2";
+  add(map_initialize{3, {first, second}, 2, 77});
+  add(map_begin{operation_kind::split, partition_id{1}, {}, true, any_key, false, false});
+  add(map_prefer{partition_id{2}, {{}, "rack-1"}});
+  return state;
+}
+
+/// Requests that nodes forward, and the status that they ask each other for.
+std::map<std::string, sample> samples_between_nodes() {
+  std::map<std::string, sample> all;
+  const hlc_timestamp ticket{7 << 22, 1};
+  for (const auto& [name, what] : std::map<std::string, application_request>{
+         {"batch", propose_batch{partition_id{1}, {{"Order", text("one")}}}},
+         {"commit", commit_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
+         {"rollback", rollback_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
+         {"checkpoint", checkpoint{partition_id{1}}},
+         {"query", query{partition_id{1}, text("one")}}})
+    all["node_request_" + name] = sample_of(node_request{forwarded_request{what}}, decode_node_request);
+  node_status node;
+  node.partitions.emplace_back().peers.emplace_back();
+  node.disconnected = {node_id{2}};
+  node.refusals = {"reason"};
+  all["node_status"] = sample_of(node, decode_node_status);
+  return all;
+}
+
+std::map<std::string, sample> samples(caf::actor_system& system) {
+  auto all = samples_between_nodes();
+  for (std::uint64_t seed = 1; seed <= 4; ++seed)
+    all["raft_messages_" + std::to_string(seed)] = messages_of(seed);
+  const moving_state moving{operation_id{9}, partition_id{1}, partition_id{2}, true, {5, 77}, false};
+  ownership_change change;
+  change.step = ownership_step::import;
+  change.what = moving;
+  change.data = text("data");
+  change.last = true;
+  all["ownership_change"] = sample_of(change, decode_ownership_change);
+  all["replicated_state"] = {std::string{system_state().encode().view()}, [](const bytes& input) {
+                               auto found = replicated_state::decode(input);
+                               return found ? std::string{found->encode().view()} : std::string{};
+                             }};
+  all["restored_part"] = sample_of(restored_part{log_index{9}, 3, text("part"), true}, decode_restored_part);
+  all["ticket_decision"] = sample_of(ticket_decision{{7 << 22, 1}, verdict::rollback}, decode_decision);
+  group_configuration group;
+  group.voters = {node_id{1}, node_id{2}};
+  group.learners = {node_id{3}};
+  group.placed = map_version{8};
+  all["group_configuration"] = sample_of(group, decode_configuration);
+  member_change joins;
+  joins.node = node_id{(9ull << 32) + 3};
+  joins.address = {"10.0.0.3", 4000};
+  joins.name = "n3";
+  all["map_command_join"] = sample_of(map_command{joins}, decode_map_command);
+  all["map_command_begin"] =
+    sample_of(map_command{map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true}},
+              decode_map_command);
+  all["map_command_restore"] = sample_of(
+    map_command{map_restore{{node_id{3}, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {}}, 77}},
+    decode_map_command);
+  all["node_request_export"] =
+    sample_of(node_request{range_export{moving, 3, text("after k17"), 512 << 10}}, decode_node_request);
+  all["node_request_forwarded"] =
+    sample_of(node_request{forwarded_request{propose{partition_id{1}, "Order", text("one")}}}, decode_node_request);
+  all["node_reply"] =
+    sample_of(node_reply{control_result{status::success, log_index{5}, node_id{1}, "reason"}}, decode_node_reply);
+  hosted_record hosted;
+  hosted.seen = map_version{7};
+  hosted.partitions.emplace(partition_id{}, hosted_partition{});
+  const auto state = system_state();
+  for (const auto& partition : state.map().map().partitions)
+    hosted.partitions.emplace(partition.id, hosted_partition{birth_of(partition)});
+  hosted.partitions.erase(partition_id{});
+  all["hosted_record"] = sample_of(hosted, [](const bytes& x) { return decode_hosted_record(std::string{x.view()}); });
+  all["known_starts"] = sample_of(known_starts{{node_id{7}, {3, 99, 2}}}, [](const bytes& x) {
+    auto found = parse_known_starts(std::string{x.view()});
+    return found.ok() ? std::optional{*found} : std::nullopt;
+  });
+  swim_message gossip;
+  gossip.kind = swim_kind::ping;
+  gossip.incarnation = 5;
+  gossip.probe = 8;
+  all["swim_message"] = sample_of(gossip, decode_swim_message);
+  all["introduction"] = {net::encode_introduction({"10.0.0.1", 4000}, {node_id{7}, 8, 2, {5, 6}, {1, 0}}),
+                         [](const bytes& x) {
+                           auto found = net::decode_introduction(x);
+                           return found ? net::encode_introduction(found->address, found->card) : std::string{};
+                         }};
+  propose order{partition_id{1}, "Order", text("42 apples")};
+  order.client = client_id{7};
+  order.sequence = 3;
+  all["client_propose"] = client_sample(system, order);
+  all["client_result"] = client_sample(system, propose_result{status::success, {7 << 22, 1}, log_index{5}, {}, "why"});
+  all["client_map"] = client_sample(system, system_state().map().map());
+  return all;
+}
+
+std::map<std::string, std::string> read_golden() {
+  std::map<std::string, std::string> all;
+  std::ifstream file{golden + "/format-1.txt"};
+  for (std::string name, content; file >> name >> content;)
+    all[name] = from_hex(content);
+  return all;
+}
+
+struct config : caf::actor_system_config {
+  config() {
+    setup(*this);
+  }
+};
+
+/// Has the number of its entries as its state.
+state_machine::behavior_type counter(state_machine::pointer, std::shared_ptr<std::size_t> count) {
+  return {
+    [=](const apply_entries& x) {
+      *count += x.partition ? x.entries.size() : 0;
+      return applied{};
+    },
+  };
+}
+
+constexpr std::size_t proposals = 20;
+
+std::size_t run_node(const std::string& log, std::size_t more) {
+  auto count = std::make_shared<std::size_t>(0);
+  testing::cluster nodes{
+    [=](caf::actor_system& system, std::size_t) -> machine_handle { return system.spawn(counter, count); },
+    {.nodes = 1, .partitions = 2, .seed = 1, .adjust = {}, .setup = {}, .log = [&](std::size_t) {
+       return sqlite_wal(log);
+     }}};
+  nodes.start_all();
+  for (std::size_t i = 0; i < more; ++i)
+    nodes.propose_surely(partition_id{1 + i % 2}, "Order", std::to_string(i));
+  nodes.wait_until([&] { return *count >= more; }, "the entries are applied");
+  nodes.scheduler.run_for(std::chrono::seconds{1});
+  nodes.stop(1);
+  return *count;
+}
+
+} // namespace
+
+CAF_TEST(all messages and records are those of format 1) {
+  config settings;
+  caf::actor_system system{settings};
+  auto known = read_golden();
+  auto present = samples(system);
+  if (updates) {
+    std::ofstream file{golden + "/format-1.txt"};
+    for (auto& [name, each] : present)
+      file << name << " " << hex(known.contains(name) ? known[name] : each.content) << "\n";
+    file.close();
+    known = read_golden();
+  }
+  CAF_CHECK_EQUAL(known.size(), present.size());
+  for (const auto& [name, each] : present) {
+    CAF_MESSAGE(name);
+    CAF_CHECK_EQUAL(hex(each.content), hex(known[name]));
+    CAF_CHECK_EQUAL(hex(each.repeat(bytes{known[name]})), hex(known[name]));
+  }
+}
+
+CAF_TEST(a node continues with a log of format 1) {
+  auto log = golden + "/log";
+  if (updates && !std::filesystem::exists(log))
+    CAF_CHECK_EQUAL(run_node(log, proposals), proposals);
+  test::temporary_directory scratch;
+  std::filesystem::copy(log, scratch / "log", std::filesystem::copy_options::recursive);
+  CAF_CHECK_EQUAL(run_node(scratch / "log", 2), proposals + 2);
+}
+
+/// A message before and after a release has added fields.
+namespace releases {
+
+struct first {
+  std::string name;
+  std::uint32_t number = 0;
+};
+
+struct second {
+  std::string name;
+  std::uint32_t number = 0;
+  std::string added = "default";
+};
+
+KOMMANDER_INSPECT(first, x.name, x.number)
+KOMMANDER_INSPECT_WITH(second, (x.added), x.name, x.number)
+
+template <class To, class From>
+std::pair<To, std::string> send(caf::actor_system& system, From from) {
+  To to;
+  std::string next;
+  auto sent = cafx::save(&system, from, std::string{"the next value"});
+  CAF_REQUIRE(cafx::load(&system, sent, to, next));
+  return {to, next};
+}
+
+} // namespace releases
+
+CAF_TEST(client messages may get fields in a later release) {
+  config settings;
+  caf::actor_system system{settings};
+  auto [older, rest] = releases::send<releases::first>(system, releases::second{"x", 7, "more"});
+  CAF_CHECK_EQUAL(older.name, "x");
+  CAF_CHECK_EQUAL(older.number, 7u);
+  CAF_CHECK_EQUAL(rest, "the next value");
+  auto [newer, end] = releases::send<releases::second>(system, releases::first{"y", 8});
+  CAF_CHECK_EQUAL(newer.number, 8u);
+  CAF_CHECK_EQUAL(newer.added, "default");
+  CAF_CHECK_EQUAL(end, "the next value");
+  CAF_CHECK_EQUAL((releases::send<releases::second>(system, releases::second{"z", 9, "more"}).first.added), "more");
+}

@@ -1,0 +1,597 @@
+#define CAF_SUITE client_core
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/unit/client/client_stage.hpp"
+
+using namespace client_test;
+
+// -- routes ---------------------------------------------------------------------------------------------------------
+
+CAF_TEST(requests wait for the map and then go to the owners of their keys) {
+  client x;
+  auto low = x.write(5);
+  auto high = x.write(500);
+  CAF_CHECK(!x.core.take_refresh()); // there is no node
+  x.core.connected(a, false);
+  CAF_CHECK(x.sends().empty());
+  x.refresh(two_partitions());
+  auto sent = x.sends();
+  CAF_REQUIRE_EQUAL(sent.size(), 2u);
+  CAF_CHECK(sent[0].request == low && sent[0].partition == p);
+  CAF_CHECK(sent[1].request == high && sent[1].partition == q);
+  CAF_CHECK(sent[0].session.client != sent[1].session.client);
+  x.answer(sent[1], status::success);
+  auto end = x.end();
+  CAF_CHECK(end.request == high && end.partition == q && end.node == a && end.code == status::success);
+}
+
+CAF_TEST(the client looks for new nodes after an unknown leader or a lost connection) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::node_is_not_leader, node_id{4});
+  x.refresh(two_partitions(2));
+  CAF_CHECK(!x.core.take_refresh());
+  x.core.disconnected(c);
+  CAF_CHECK(x.core.take_refresh());
+}
+
+CAF_TEST(a late read names the silent node in place of an earlier refusal) {
+  auto x = client::ready({.attempt_timeout = 1min, .name_of = [](node_id id) { return "n" + to_string(id); }});
+  x.read(5, read_policy::leader);
+  x.answer(x.next(), status::node_is_not_leader);
+  auto silent = x.next().node;
+  x.pass(10s);
+  CAF_CHECK_EQUAL(x.end().reason, "n" + to_string(silent) + " has not answered in time");
+}
+
+CAF_TEST(one node at a time is asked for the map) {
+  client x;
+  for (auto node : {a, b, c})
+    x.core.connected(node, false);
+  std::set<node_id> asked;
+  for (auto i = 0; i < 3; ++i) {
+    x.pass(1s);
+    auto node = x.core.take_refresh();
+    CAF_REQUIRE(node);
+    CAF_CHECK(!x.core.take_refresh());
+    asked.insert(*node);
+    x.core.map_answered(*node, std::make_shared<const partition_map>()); // it does not know the map yet
+    CAF_CHECK(!x.core.take_refresh());
+  }
+  CAF_CHECK_EQUAL(asked.size(), 3u);
+  x.pass(1s);
+  x.refresh(two_partitions());
+  x.pass(1min);
+  CAF_CHECK(!x.core.take_refresh());
+}
+
+CAF_TEST(a node that does not answer with the map is replaced by the next one) {
+  client x;
+  x.core.connected(a, false);
+  x.core.connected(b, false);
+  auto first = x.core.take_refresh();
+  x.pass(6s);
+  auto second = x.core.take_refresh();
+  CAF_REQUIRE(first && second);
+  CAF_CHECK(*first != *second);
+  x.core.map_answered(*first, two_partitions(7)); // too late
+  CAF_CHECK(x.core.map() == nullptr);
+  x.core.map_answered(*second, two_partitions(7));
+  CAF_CHECK(x.core.map() != nullptr);
+}
+
+CAF_TEST(a refused write gets a new number at the new partition of its key) {
+  auto x = client::ready();
+  x.establish(5);
+  x.establish(500);
+  auto id = x.write(50);
+  auto sent = x.next();
+  CAF_CHECK(sent.partition == p);
+  x.answer(sent, status::partition_moved);
+  x.refresh(two_partitions(2, 40));
+  auto again = x.next();
+  CAF_CHECK(again.request == id && again.partition == q);
+  CAF_CHECK(again.session.client != sent.session.client);
+}
+
+CAF_TEST(writes to a moving key do not block other writes) {
+  auto x = client::ready();
+  x.establish(5);
+  for (auto i = 0; i < 200; ++i) {
+    x.write(50);
+    for (const auto& sent : x.sends())
+      x.answer(sent, status::partition_moved);
+  }
+  x.write(5);
+  auto sent = x.next();
+  CAF_CHECK(sent.partition == p);
+  x.answer(sent, status::success);
+  CAF_CHECK(x.end().code == status::success);
+}
+
+CAF_TEST(a write that may be applied keeps its number when its key moves) {
+  auto x = client::ready();
+  x.establish(5);
+  x.establish(500);
+  auto id = x.write(50);
+  auto sent = x.next();
+  CAF_CHECK(sent.partition == p);
+  x.answer(sent, status::proposal_timeout);
+  x.pass(1s);
+  auto second = x.next();
+  CAF_CHECK(second.session == sent.session);
+  x.answer(second, status::partition_moved);
+  x.refresh(two_partitions(2, 40));
+  auto again = x.next();
+  CAF_CHECK(again.request == id && again.partition == q);
+  CAF_CHECK(again.session == sent.session);
+  // New writes to the same key use the session of their partition.
+  x.write(51);
+  auto other = x.next();
+  CAF_CHECK(other.partition == q);
+  CAF_CHECK(other.session.client != sent.session.client);
+}
+
+CAF_TEST(a write to a moving key is repeated with pauses) {
+  auto x = client::ready();
+  x.establish(5);
+  x.write(5);
+  auto refusals = 0;
+  for (auto end = x.now + 5s; x.now < end;) {
+    for (const auto& sent : x.sends()) {
+      x.answer(sent, status::partition_moved);
+      ++refusals;
+    }
+    if (auto asked = x.core.take_refresh())
+      x.core.map_answered(*asked, two_partitions(1));
+    x.pass(20ms);
+  }
+  CAF_CHECK(refusals >= 8);
+  CAF_CHECK(refusals <= 60);
+}
+
+CAF_TEST(a key without an owner is refused) {
+  auto x = client::ready();
+  auto map = std::make_shared<partition_map>(*two_partitions(2));
+  map->partitions[0].state = partition_state::removed;
+  x.write(5);
+  x.answer(x.next(), status::unknown_partition);
+  x.refresh(map);
+  CAF_CHECK(x.end().code == status::unknown_partition);
+  x.write(6);
+  x.pass(1s);
+  x.refresh(map);
+  CAF_CHECK(x.end().code == status::unknown_partition);
+  x.pass(1s);
+  CAF_CHECK(!x.core.take_refresh());
+}
+
+CAF_TEST(waiting requests follow their keys to another partition) {
+  auto x = client::ready({.in_flight_max = 1});
+  x.establish(5);
+  x.write(5);
+  x.write(6);
+  x.write(7);
+  x.answer(x.next(), status::partition_moved);
+  auto under_way = x.next(); // the third one waits
+  x.refresh(one_partition(2));
+  for (auto i = 0; i < 2; ++i) {
+    auto sent = x.next();
+    CAF_CHECK(sent.partition == q);
+    x.answer(sent, status::success);
+    CAF_CHECK(x.end().code == status::success);
+  }
+  x.answer(under_way, status::unknown_partition);
+  x.pass(1s);
+  x.refresh(one_partition(2));
+  auto last = x.next();
+  CAF_CHECK(last.partition == q);
+  x.answer(last, status::success);
+  CAF_CHECK(x.end().code == status::success);
+  CAF_CHECK(x.core.is_idle());
+}
+
+// -- leaders --------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a node that is not known to lead gets one request at a time) {
+  auto x = client::ready();
+  x.establish(5);
+  auto leader = x.establish(5);
+  x.core.disconnected(leader);
+  for (auto i = 0; i < 5; ++i)
+    x.write(5);
+  auto probe = x.next();
+  x.pass(1s);
+  CAF_CHECK(x.sends().empty());
+  x.answer(probe, status::success);
+  CAF_CHECK_EQUAL(x.sends().size(), 4u);
+}
+
+CAF_TEST(the leader in an answer is asked at once) {
+  auto x = client::ready();
+  x.write(5);
+  auto first = x.next();
+  auto other = first.node == a ? b : a;
+  x.answer(first, status::node_is_not_leader, other);
+  auto sent = x.sends();
+  CAF_REQUIRE_EQUAL(sent.size(), 1u);
+  CAF_CHECK(sent[0].node == other);
+  CAF_CHECK(sent[0].session == first.session);
+  CAF_CHECK(sent[0].attempt > first.attempt);
+}
+
+CAF_TEST(nodes that name each other as leader are asked with pauses) {
+  auto x = client::ready();
+  x.write(5);
+  auto asked = 0;
+  for (auto end = x.now + 3s; x.now < end; x.pass(20ms))
+    for (auto sent = x.sends(); !sent.empty(); sent = x.sends()) {
+      ++asked;
+      x.answer(sent[0], status::node_is_not_leader, sent[0].node == a ? b : a);
+      CAF_REQUIRE(asked < 100);
+    }
+  CAF_CHECK(asked >= 5);
+  CAF_CHECK(asked <= 20);
+}
+
+CAF_TEST(while there is no leader all nodes are asked in turn) {
+  auto x = client::ready();
+  x.write(5);
+  std::set<node_id> asked;
+  for (auto i = 0; i < 6; ++i) {
+    auto sent = x.next();
+    asked.insert(sent.node);
+    x.answer(sent, i % 2 == 0 ? status::node_is_not_leader : status::restore_in_progress);
+  }
+  CAF_CHECK_EQUAL(asked.size(), 3u);
+}
+
+CAF_TEST(a leader with a full queue is asked again) {
+  for (auto code : {status::proposal_queue_full, status::follower_wal_saturated}) {
+    auto x = client::ready();
+    auto leader = x.establish(5);
+    x.write(5);
+    x.answer(x.next(), code);
+    CAF_CHECK(x.sends().empty());
+    CAF_CHECK(x.next().node == leader);
+  }
+}
+
+CAF_TEST(during a transfer the old leader is asked often and the new one at once) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  x.write(5);
+  x.write(6);
+  auto sent = x.sends();
+  for (const auto& each : sent)
+    x.answer(each, status::transfer_in_progress);
+  for (auto i = 0; i < 50; ++i) { // one request at a time, and no growing pause
+    CAF_CHECK(x.sends().empty());
+    x.pass(20ms);
+    sent = x.sends();
+    CAF_REQUIRE_EQUAL(sent.size(), 1u);
+    CAF_CHECK(sent[0].node == leader);
+    x.answer(sent[0], status::transfer_in_progress);
+  }
+  x.pass(20ms);
+  x.answer(x.sends().at(0), status::node_is_not_leader, leader == a ? b : a);
+  CAF_CHECK(x.sends().at(0).node == (leader == a ? b : a));
+}
+
+CAF_TEST(a node that names itself but refuses requests is replaced after some attempts) {
+  auto x = client::ready();
+  x.write(5);
+  std::vector<node_id> asked;
+  for (auto i = 0; i < 10; ++i) {
+    asked.push_back(x.next().node);
+    x.core.answered(request_number{1}, asked.size(), {status::node_is_not_leader, asked.back(), {}});
+  }
+  CAF_CHECK(asked[1] == asked[0]);
+  CAF_CHECK_EQUAL(std::set(asked.begin(), asked.end()).size(), 3u);
+}
+
+CAF_TEST(writes at a lost leader are repeated with their numbers at the next one) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  x.write(5);
+  x.write(6);
+  auto lost = x.sends();
+  CAF_REQUIRE_EQUAL(lost.size(), 2u);
+  x.core.disconnected(leader);
+  auto first = x.next();
+  CAF_CHECK(first.node != leader);
+  x.answer(first, status::success);
+  auto second = x.next();
+  CAF_CHECK(second.node == first.node);
+  CAF_CHECK((first.session == lost[0].session && second.session == lost[1].session)
+            || (first.session == lost[1].session && second.session == lost[0].session));
+}
+
+CAF_TEST(a silent node is replaced and its late success counts) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  auto id = x.write(5);
+  auto silent = x.next();
+  x.pass(6s);
+  auto again = x.next();
+  CAF_CHECK(again.node != leader);
+  CAF_CHECK(again.session == silent.session);
+  x.answer(silent, status::node_is_not_leader); // a late refusal is ignored
+  CAF_CHECK(x.core.take_ends().empty());
+  x.answer(silent, status::success);
+  CAF_CHECK(x.end().request == id);
+  x.answer(again, status::success);
+  CAF_CHECK(x.core.take_ends().empty());
+  CAF_CHECK(x.core.is_idle());
+}
+
+CAF_TEST(another node forwards the requests while the client has no connection to the leader) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  x.core.disconnected(leader);
+  x.write(5);
+  x.answer(x.next(), status::node_is_not_leader, leader);
+  for (auto is_back : {false, true}) {
+    auto sent = x.next();
+    CAF_CHECK(sent.forwards && sent.node != leader);
+    if (is_back)
+      x.core.connected(leader, false);
+    x.answer(sent, status::success, leader);
+    x.write(5);
+  }
+  CAF_CHECK(!x.next().forwards);
+}
+
+CAF_TEST(requests go around a leader that accepts connections and loses requests) {
+  for (auto reconnects : {false, true}) {
+    auto x = client::ready();
+    auto leader = x.establish(5);
+    x.write(5, 30s);
+    x.next();
+    x.pass(reconnects ? 4s : 6s);
+    if (reconnects) {
+      x.core.disconnected(leader);
+      x.core.connected(leader, false);
+    }
+    x.answer(x.next(), status::node_is_not_leader, leader);
+    auto sent = x.next();
+    CAF_CHECK(sent.forwards && sent.node != leader);
+    x.answer(sent, status::success, leader);
+    x.pass(61s);
+    x.write(5);
+    x.answer(x.next(), status::success, leader);
+    x.write(5);
+    x.answer(x.next(), status::node_is_not_leader, leader);
+    CAF_CHECK(x.next().node == leader);
+  }
+}
+
+CAF_TEST(a large write and a repeated read get more time on a slow link) {
+  auto x = client::ready();
+  x.core.add({.key_hash = 5, .bytes = 1'200'000}, x.now + 1min);
+  auto write = x.next();
+  x.pass(12s);
+  CAF_CHECK(x.sends().empty());
+  x.answer(write, status::success);
+  x.core.add({.key_hash = 5, .is_write = false}, x.now + 1min);
+  x.next();
+  x.pass(6s);
+  x.next();
+  x.pass(8s);
+  CAF_CHECK(x.sends().empty());
+}
+
+// -- outcomes -------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a write with an unknown outcome is repeated with its number) {
+  for (auto code : {status::proposal_timeout, status::replication_failed, status::storage_failed}) {
+    auto x = client::ready();
+    x.establish(5);
+    x.write(5);
+    auto sent = x.next();
+    x.answer(sent, code);
+    auto again = x.next();
+    CAF_CHECK(again.session == sent.session);
+    x.answer(again, status::success);
+    auto end = x.end();
+    CAF_CHECK(end.code == status::success);
+    CAF_CHECK_EQUAL(end.attempts, 2u);
+  }
+}
+
+CAF_TEST(invalid requests fail at once) {
+  for (auto code : {status::invalid_argument, status::payload_too_large, status::unauthorized}) {
+    auto x = client::ready();
+    x.write(5);
+    x.answer(x.next(), code);
+    auto end = x.end();
+    CAF_CHECK(end.code == code);
+    CAF_CHECK(!end.reason.empty());
+  }
+}
+
+CAF_TEST(an expired session is replaced for a write that was sent once) {
+  auto x = client::ready();
+  x.establish(5);
+  x.write(5);
+  auto sent = x.next();
+  x.answer(sent, status::session_expired);
+  auto again = x.next();
+  CAF_CHECK(again.session.client != sent.session.client);
+  x.answer(again, status::success);
+  CAF_CHECK(x.end().code == status::success);
+}
+
+CAF_TEST(an expired session fails a write that may be applied) {
+  auto x = client::ready();
+  x.establish(5);
+  x.write(5);
+  x.answer(x.next(), status::replication_failed);
+  x.answer(x.next(), status::session_expired);
+  CAF_CHECK(x.end().code == status::session_expired);
+  CAF_CHECK(x.core.is_idle());
+}
+
+CAF_TEST(the first write to a partition is alone until it is answered) {
+  auto x = client::ready();
+  for (auto i = 0; i < 10; ++i)
+    x.write(5);
+  auto first = x.next();
+  x.answer(first, status::replication_failed);
+  auto again = x.next();
+  CAF_CHECK(again.session == first.session);
+  x.answer(again, status::success);
+  auto others = x.sends();
+  CAF_REQUIRE_EQUAL(others.size(), 9u);
+  for (std::size_t i = 0; i < 9; ++i)
+    CAF_CHECK(others[i].session == (session_number{first.session.client, first.session.sequence + 1 + i}));
+}
+
+CAF_TEST(the number of open writes is limited by the window of a session) {
+  auto x = client::ready();
+  x.establish(5);
+  for (auto i = 0; i < 200; ++i)
+    x.write(5);
+  auto sent = x.sends();
+  CAF_CHECK_EQUAL(sent.size(), 64u);
+  for (std::size_t i = 1; i < 64; ++i)
+    x.answer(sent[i], status::success);
+  CAF_CHECK(x.sends().empty()); // the oldest one must not be forgotten
+  x.answer(sent[0], status::success);
+  CAF_CHECK_EQUAL(x.sends().size(), 64u);
+}
+
+CAF_TEST(the number and the size of open requests are limited) {
+  auto x = client::ready({.open_requests_max = 3, .open_bytes_max = 25});
+  CAF_CHECK(x.write(5));
+  CAF_CHECK(x.write(5));
+  CAF_CHECK(!x.write(5)); // thirty bytes
+  CAF_CHECK(x.read(5, read_policy::leader));
+  CAF_CHECK(!x.read(5, read_policy::leader));
+  for (const auto& sent : x.sends())
+    x.answer(sent, status::success);
+  CAF_CHECK(x.write(5));
+}
+
+CAF_TEST(the result after the deadline shows what is known) {
+  client alone;
+  alone.write(5, 1s);
+  alone.pass(1s);
+  CAF_CHECK(alone.end().code == status::errored); // not applied
+
+  auto refused = client::ready();
+  refused.write(5, 1s);
+  for (auto end = refused.now + 1s; refused.now < end; refused.pass(20ms))
+    for (const auto& sent : refused.sends())
+      refused.answer(sent, status::node_is_not_leader);
+  CAF_CHECK(refused.end().code == status::node_is_not_leader);
+
+  auto unknown = client::ready();
+  unknown.write(5, 1s);
+  unknown.answer(unknown.next(), status::replication_failed);
+  for (auto end = unknown.now + 1s; unknown.now < end; unknown.pass(20ms))
+    for (const auto& sent : unknown.sends())
+      unknown.answer(sent, status::node_is_not_leader);
+  CAF_CHECK(unknown.end().code == status::proposal_timeout);
+
+  auto waiting = client::ready();
+  waiting.write(5, 1s);
+  auto sent = waiting.next();
+  waiting.pass(1s);
+  CAF_CHECK(waiting.end().code == status::proposal_timeout);
+  waiting.answer(sent, status::success);
+  CAF_CHECK(waiting.core.take_ends().empty());
+  CAF_CHECK(waiting.core.is_idle());
+}
+
+CAF_TEST(a write after its deadline does not block later writes) {
+  auto x = client::ready();
+  x.write(5, 1s);
+  x.write(5, 30s);
+  auto first = x.next();
+  x.pass(1s);
+  x.end();
+  auto second = x.next();
+  CAF_CHECK(second.session.sequence > first.session.sequence);
+}
+
+// -- reads ----------------------------------------------------------------------------------------------------------
+
+CAF_TEST(reads have no number and go to the leader or to a node in this process) {
+  auto x = client::ready();
+  auto leader = x.establish(5);
+  x.read(5, read_policy::leader);
+  auto at_leader = x.next();
+  CAF_CHECK(at_leader.node == leader);
+  CAF_CHECK(!at_leader.session.client);
+  for (auto policy : {read_policy::follower, read_policy::local}) {
+    x.read(5, policy);
+    auto sent = x.next();
+    CAF_CHECK(sent.node == b);
+    x.answer(sent, status::success);
+    auto end = x.end();
+    CAF_CHECK(end.node == b && end.partition == p);
+  }
+}
+
+CAF_TEST(a read is tried again until it is answered) {
+  auto x = client::ready();
+  x.read(5, read_policy::leader);
+  x.answer(x.next(), status::proposal_timeout);
+  x.answer(x.next(), status::node_is_not_leader, c);
+  auto sent = x.next();
+  x.answer(sent, status::success);
+  CAF_CHECK(x.end().code == status::success);
+  x.read(5, read_policy::follower);
+  for (auto i = 0; i < 5; ++i)
+    x.answer(x.next(), status::proposal_timeout);
+  x.answer(x.next(), status::success);
+  CAF_CHECK(x.end().code == status::success);
+}
+
+CAF_TEST(a late answer to an earlier attempt of a read is ignored) {
+  auto x = client::ready();
+  x.read(5, read_policy::leader);
+  auto first = x.next();
+  x.pass(6s);
+  auto second = x.next();
+  x.answer(first, status::success);
+  CAF_CHECK(x.core.take_ends().empty());
+  x.answer(second, status::success);
+  CAF_CHECK(x.end().node == second.node);
+}
+
+CAF_TEST(a write that may be applied is not repeated where its key has moved without sessions) {
+  auto x = client::ready();
+  x.write(50);
+  x.answer(x.next(), status::proposal_timeout);
+  x.answer(x.next(), status::partition_moved);
+  auto map = std::make_shared<partition_map>(*two_partitions(2, 40));
+  map->operations.emplace_back().target = q;
+  map->operations.back().application_moves_data = true;
+  x.refresh(map);
+  CAF_CHECK(x.sends().empty() && x.end().code == status::session_expired);
+}
+
+CAF_TEST(a refusal after an attempt without an answer has an unknown outcome) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::replication_failed);
+  x.pass(1s);
+  x.answer(x.next(), status::payload_too_large);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+}
+
+CAF_TEST(a full disk ends a write at once unless an earlier attempt may be applied) {
+  auto x = client::ready();
+  x.write(5);
+  x.answer(x.next(), status::disk_full);
+  CAF_CHECK(x.end().code == status::disk_full);
+  x.write(5);
+  x.answer(x.next(), status::replication_failed);
+  x.pass(1s);
+  x.answer(x.next(), status::disk_full);
+  x.pass(10min);
+  CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+}

@@ -1,0 +1,228 @@
+// Each finding from its facts, and the lines that reach the log.
+#include <fstream>
+#include <sstream>
+
+#include "actors/diagnosis/finding_list.hpp"
+#include "actors/diagnosis/finding_log.hpp"
+#include "tests/unit/diagnosis/facts.hpp"
+
+#define CAF_SUITE diagnosis_findings
+#include <caf/test/unit_test.hpp>
+
+using namespace diagnosis_test;
+using enum finding_code;
+
+CAF_TEST(a healthy cluster has no finding) {
+  healthy x;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  CAF_CHECK(x.judged().takes_writes() && x.judged().is_ready());
+  x.node(2).partitions.clear();
+  x.node(2).resting = {{partition_id{0}, node_id{1}}, {partition_id{1}, node_id{1}}, {partition_id{2}, node_id{1}}};
+  CAF_CHECK_EQUAL(x.codes(), "");
+}
+
+CAF_TEST(a lost majority names its partitions and members and the fitting remedy) {
+  healthy x{4};
+  x.place(2, {node_id{4}});
+  x.kill(4);
+  CAF_CHECK_EQUAL(x.codes(), "no_majority member_down");
+  CAF_CHECK(x.says(no_majority, "Partition 2 has no majority and takes no writes: n4 does not answer."));
+  CAF_CHECK(x.says(no_majority, "kommanderctl remove"));
+  CAF_CHECK(x.says(member_down, "10.0.0.4:4000") && !x.says(member_down, "empty folder"));
+  CAF_CHECK(!x.judged().takes_writes());
+  x.kill(3); // half of the voters is no majority, although n1 still believes that it leads
+  CAF_CHECK(x.says(no_majority, "Partitions 0 and 1 have no majority and take no writes: n3 and n4 do not answer."));
+  CAF_CHECK(x.says(no_majority, "kommanderctl recover") && !x.says(no_majority, "--force"));
+  x.map.partitions[1].state = partition_state::removed;
+  CAF_CHECK(!x.says(no_majority, "Partition 2"));
+}
+
+CAF_TEST(a change of replicas needs both majorities) {
+  healthy x{4};
+  x.place(1, {node_id{1}, node_id{2}, node_id{3}});
+  x.kill(4);
+  CAF_CHECK(x.judged().takes_writes());
+  x.replica(1).former_voters = {node_id{4}};
+  CAF_CHECK(x.says(no_majority, "Partition 1 has"));
+  healthy unknown{4}; // no replica has answered, so the map counts
+  unknown.place(1, {node_id{4}});
+  unknown.kill(4);
+  auto& placement = unknown.map.partitions[0].placement;
+  placement = {0, {node_id{2}}, {node_id{4}}, placement_phase::adding, {}};
+  CAF_CHECK(unknown.says(no_majority, "Partition 1 has"));
+  placement.phase = placement_phase::switching;
+  CAF_CHECK(unknown.says(no_majority, "Partition 1 has"));
+}
+
+CAF_TEST(a cut link is no outage while a third node follows the leader) {
+  healthy x;
+  x.members.self.id = node_id{3};
+  x.statuses.erase(node_id{1});
+  x.node(3).disconnected = {node_id{1}};
+  for (auto& replica : x.node(3).partitions)
+    replica.leader = {};
+  CAF_CHECK_EQUAL(x.codes(), "link_down member_silent");
+  CAF_CHECK(x.judged().takes_writes());
+  CAF_CHECK(x.judged().partitions[1].obstacle == "does not hear its leader n1");
+}
+
+CAF_TEST(a missing leader names the voters that cannot elect one) {
+  healthy x;
+  for (std::uint64_t i : {1, 2, 3}) {
+    x.replica(i).role = raft_role::follower;
+    x.replica(i).leader = {};
+  }
+  CAF_CHECK(x.says(no_leader, "Partition 1 has no leader, although a majority"));
+  x.replica(2).quarantined = true;
+  x.replica(3).role = raft_role::failed;
+  x.replica(3).failure = "partition 1: the disk is broken";
+  CAF_CHECK_EQUAL(x.codes(), "no_leader replica_stopped replica_quarantined");
+  CAF_CHECK(x.says(no_leader, "n2 may lack entries and does not vote, n3 has a stopped replica."));
+  CAF_CHECK(x.says(no_leader, "empty no further node") && !x.says(no_leader, "--force"));
+  CAF_CHECK(x.says(replica_stopped, "Partition 1 has stopped on n3: the disk is broken."));
+}
+
+CAF_TEST(a follower without progress for 30 s has a finding with its cause) {
+  healthy x;
+  x.peer(3).stalled_for = 29s;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  x.peer(3).stalled_for = 30s;
+  CAF_CHECK(x.says(replica_stalled, "Partition 1 on n3 has received nothing for 30 s: the entries of the leader n1"));
+  x.peer(3).state = catch_up_state::saturated;
+  CAF_CHECK(x.says(replica_stalled, "its disk does not complete"));
+  x.peer(3).problem = "it has refused the snapshot";
+  CAF_CHECK(x.says(replica_stalled, "it has refused the snapshot."));
+  x.node(3).disk_full = true;
+  CAF_CHECK(x.says(replica_stalled, "the node has a full disk"));
+  x.node(1).disconnected = {node_id{3}};
+  CAF_CHECK(x.says(replica_stalled, "no connection to the leader n1"));
+  CAF_CHECK(x.judged().takes_writes());
+  x.kill(3);
+  CAF_CHECK_EQUAL(x.codes(), "member_down");
+}
+
+CAF_TEST(a quarantined replica that knows departed voters gets another remedy) {
+  healthy x;
+  x.replica(3).quarantined = true;
+  x.peer(3).stalled_for = 30s;
+  CAF_CHECK(x.says(replica_stalled, "quarantined") && x.says(replica_quarantined, "Start all other voters"));
+  x.replica(3).voters.emplace_back(9);
+  CAF_CHECK(x.says(replica_quarantined, "delete its log"));
+}
+
+CAF_TEST(a follower is behind if it lacks more than the last ten seconds) {
+  healthy x;
+  x.replica(2).applied = log_index{100};
+  CAF_CHECK_EQUAL(x.codes(), "replica_behind");
+  x.members.self.id = node_id{2};
+  CAF_CHECK(x.judged().partitions[1].obstacle == "lacks 900 entries");
+  x.replica(1).load.operations_per_second = 90;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  CAF_CHECK(x.judged().is_ready());
+  x.peer(2).snapshot = snapshot_progress::waiting;
+  CAF_CHECK(x.judged().partitions[1].obstacle == "waits for a snapshot");
+  x.peer(2).snapshot = snapshot_progress::snapshot_required;
+  CAF_CHECK_EQUAL(x.codes(), "snapshot_unavailable");
+}
+
+CAF_TEST(a learner and a superseded process are not ready) {
+  healthy x;
+  x.map.roster.members[0].role = member_role::learner;
+  CAF_CHECK(!x.judged().is_ready() && x.says(member_joining, "n1 catches up"));
+  x = healthy{};
+  x.replica(1, 2).votes = false; // the roster is ahead of the group
+  CAF_CHECK(!x.judged().is_ready());
+  x = healthy{};
+  x.node(1).superseded = true;
+  x.kill(2); // it has cut its links, and must not advise a recovery
+  x.kill(3);
+  CAF_CHECK(!x.judged().is_ready() && x.codes() == "member_superseded");
+}
+
+CAF_TEST(a partition with a leader takes no writes if its disks are full or it commits nothing) {
+  healthy x;
+  x.node(2).disk_full = true;
+  CAF_CHECK(x.judged().takes_writes() && x.codes() == "disk_full");
+  x.node(3).log_failure = "input/output error";
+  CAF_CHECK(x.says(writes_stalled, "Partitions 0 to 2 take no writes: n2 has a full disk, n3 cannot write its log."));
+  CAF_CHECK(x.says(log_failed, "input/output error") && !x.judged().takes_writes());
+  x = healthy{};
+  x.replica(1).last = log_index{1001};
+  x.replica(1).stalled_for = 30s;
+  CAF_CHECK(x.says(writes_stalled, "Partition 1 takes no writes: no majority has stored"));
+  x.replica(1).applied = log_index{999};
+  x.replica(1).load.machine_stalled = true;
+  CAF_CHECK_EQUAL(x.codes(), "writes_stalled machine_stalled");
+}
+
+CAF_TEST(an operation and a compaction without progress for 30 s have findings with their causes) {
+  healthy x;
+  x.node(1).stalled = {{work_kind::operation, operation_id{7}, partition_id{1}, {}, 29s, "the split waits for n3"}};
+  x.replica(2).compaction = compaction_obstacle::hold;
+  x.replica(2).compaction_stalled_for = 29s;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  x.node(1).stalled[0].stalled_for = x.replica(2).compaction_stalled_for = 30s;
+  CAF_CHECK(x.says(operation_stalled, "the split waits for n3.") && x.says(operation_stalled, "cancel 7"));
+  CAF_CHECK(x.says(compaction_stalled, "Partition 1 on n2 is not compacted: an actor or a reader retains"));
+  x.replica(2).compaction = compaction_obstacle::no_durable_index;
+  CAF_CHECK(x.says(compaction_stalled, "reports no durable index"));
+}
+
+CAF_TEST(a limit has a finding when 80 percent are used) {
+  healthy x;
+  auto use = [&](std::uint64_t percent) {
+    auto& node = x.node(1);
+    node.disk_bytes = node.descriptors_max = 100;
+    node.disk_free_bytes = 100 - percent;
+    node.descriptors = percent;
+    node.certificate_seconds = 100 * 86'400;
+    node.certificate_seconds_left = (100 - static_cast<std::int64_t>(percent)) * 86'400;
+    x.replica(1).counted_sessions = counted_sessions_max * percent / 100 + 1;
+  };
+  use(79);
+  CAF_CHECK_EQUAL(x.codes(), "");
+  use(80);
+  CAF_CHECK_EQUAL(x.codes(), "disk_near_limit sessions_near_limit descriptors_near_limit certificate_near_end");
+  CAF_CHECK(x.says(certificate_near_end, "n1 expires in 20 days"));
+  x.node(1).certificate_seconds_left = -1;
+  CAF_CHECK(x.says(certificate_near_end, "has expired"));
+  CAF_CHECK_EQUAL(healthy{51}.codes(), "");
+  CAF_CHECK_EQUAL(healthy{52}.codes(), "cluster_near_limit");
+}
+
+CAF_TEST(thousands of partitions with a cause each have few findings) {
+  finding_list list;
+  for (std::uint64_t id = 1; id <= 5000; ++id)
+    list.add(replica_stopped, node_id{1}, partition_id{2 * id}, "{has|have} reason " + std::to_string(id), "Restart.");
+  auto found = list.take();
+  CAF_REQUIRE_EQUAL(found.size(), finding_list::causes_max);
+  CAF_CHECK_EQUAL(found.back().partitions.size(), 4997u);
+  CAF_CHECK_EQUAL(found.back().text, "Partitions 8, 10, 12, 14, 16, 18, 20, 22 and 4989 more have reason 4");
+  CAF_CHECK_EQUAL(found.back().remedy, "Restart. Some of them have other causes.");
+}
+
+CAF_TEST(the log has each lasting finding once and its end) {
+  finding_log log;
+  auto at = [](duration time) { return time_point{time}; };
+  healthy x;
+  x.kill(3);
+  CAF_CHECK(log.look(x.judged().findings, at(0s)).begun.empty());
+  CAF_CHECK(log.look({}, at(1s)).ended.empty()); // a short restart leaves no line
+  log.look(x.judged().findings, at(2s));
+  CAF_CHECK_EQUAL(log.look(x.judged().findings, at(7s)).begun.size(), 1u);
+  CAF_CHECK(log.look(x.judged().findings, at(60s)).begun.empty());
+  CAF_CHECK_EQUAL(log.look({}, at(61s)).ended.size(), 1u);
+  CAF_CHECK(log.look({}, at(62s)).ended.empty());
+}
+
+CAF_TEST(the page of the findings has each code with its severity) {
+  std::ostringstream page;
+  page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/findings.md"}.rdbuf();
+  for (std::size_t i = 0; i < finding_codes; ++i) {
+    auto code = static_cast<finding_code>(i);
+    auto row = "| `" + std::string{to_string(code)} + "` | " + std::string{to_string(severity_of(code))} + " |";
+    if (page.str().find(row) == std::string::npos)
+      CAF_FAIL("the page lacks " << row);
+  }
+  CAF_CHECK(to_string(upgrade_in_progress) == "upgrade_in_progress");
+}

@@ -1,0 +1,115 @@
+/// Clients beyond the limits of a client port, with a real node.
+#define CAF_SUITE net_client
+
+#include "kommander/kommander.hpp"
+#include "net/middleman/system_module.hpp"
+#include "tests/unit/net/support.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+using namespace kommander;
+using namespace kommander::test;
+
+namespace {
+
+constexpr partition_id first{1};
+
+/// Refuses entries with a long reason, and answers each question with as many bytes as it names.
+struct filler : keyed_map {
+  void apply(const entry& next) override {
+    if (next.type == "refused")
+      throw refused{std::string(1024, 'r')};
+  }
+
+  bytes query(const bytes& question) override {
+    return bytes{std::string(std::stoul(std::string{question.view()}), 'x')};
+  }
+};
+
+struct client_process {
+  network_config config;
+  caf::actor_system system{config};
+};
+
+struct limited_node : client_process {
+  explicit limited_node(const client_port_limits& limits) {
+    raft_parts parts{.wal = memory_wal(), .transport = middleman_transport()};
+    auto settings = raft_config::quick();
+    settings.proposal_queue_entries_max = 20'000;
+    auto started = spawn_raft(system, settings, parts, spawn_keyed_state<filler>(system));
+    CAF_REQUIRE(started.ok());
+    node = *started;
+    CAF_REQUIRE(call(node, wait_for_leader{first}).ok());
+    where = publish_client_port(system, node, {"127.0.0.1", 0}, limits).value();
+  }
+
+  ~limited_node() {
+    CAF_CHECK(call(node, stop{}).ok());
+  }
+
+  raft_actor node;
+  endpoint where;
+};
+
+} // namespace
+
+CAF_TEST(a full client port refuses a client until another one leaves) {
+  limited_node server{{.connections_max = 1}};
+  client_process late;
+  {
+    client_process early;
+    auto connected = connect(early.system, server.where, patience);
+    CAF_REQUIRE(connected.ok());
+    auto refused = connect(late.system, server.where, patience);
+    CAF_REQUIRE(!refused.ok());
+    CAF_MESSAGE(refused.error().message);
+    CAF_CHECK(refused.error().message.find("connections_max") != std::string::npos);
+    CAF_CHECK(call(*connected, get_leader{first}).ok());
+  }
+  CAF_CHECK(eventually([&] { return connect(late.system, server.where, patience).ok(); }));
+}
+
+CAF_TEST(a client with too many unread bytes is cut and connects again) {
+  limited_node server{{.unsent_bytes_max = 100'000}};
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  caf::scoped_actor self{client.system};
+  for (auto i = 0; i < 4; ++i) // more than the kernel takes at once
+    self->request(remote, caf::infinite, query{first, bytes{"5000000"}});
+  CAF_CHECK(eventually([&] { return net::state_of(server.system)->counters.overflows == 1u; }));
+  CAF_CHECK(eventually([&] {
+    auto again = connect(client.system, server.where, patience);
+    return again && call(*again, query{first, bytes{"5"}}).ok();
+  }));
+}
+
+CAF_TEST(an answer above sixteen mebibytes ends the connection and the client connects again) {
+  limited_node server{{}};
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  caf::scoped_actor self{client.system};
+  propose_batch batch{first, {17'000, {"refused", bytes{"x"}}}};
+  self->request(remote, caf::infinite, batch);
+  CAF_CHECK(eventually([&] { return net::state_of(client.system)->counters.broken_packets == 1u; }));
+  batch.entries.resize(100);
+  CAF_CHECK(eventually([&] {
+    auto again = connect(client.system, server.where, patience);
+    return again && call(*again, batch).ok();
+  }));
+}
+
+CAF_TEST(the client refuses a request that would close its connection) {
+  limited_node server{{.request_bytes_max = 10'000}};
+  client_process process;
+  client_config config;
+  config.nodes = {{.address = server.where}};
+  config.request_bytes_max = 10'000;
+  auto client = spawn_client(process.system, config).value();
+  auto write = [&](std::size_t size) {
+    return call(client, client_write{.key = "k", .type = "t", .payloads = std::string(size, 'x')});
+  };
+  auto refused = write(10'001);
+  CAF_CHECK(!refused && refused.error().message.ends_with("request_bytes_max is 10000: divide it"));
+  CAF_CHECK(write(9000).ok());
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+}

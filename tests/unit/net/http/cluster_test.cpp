@@ -1,0 +1,126 @@
+/// Three nodes: the view of the whole cluster from any node, and a lost majority.
+#define CAF_SUITE http
+#include <caf/test/unit_test.hpp>
+
+#include "tests/unit/net/http/support.hpp"
+#include "tests/unit/net/eventually.hpp"
+
+using namespace http_test;
+
+namespace {
+
+struct fixture {
+  std::vector<std::unique_ptr<web_node>> nodes;
+
+  fixture() {
+    std::string members;
+    std::vector<std::uint16_t> ports;
+    for (auto i = 1; i <= 3; ++i) {
+      ports.push_back(free_port());
+      members += (i > 1 ? ",n" : "n") + std::to_string(i) + "@127.0.0.1:" + std::to_string(ports.back());
+    }
+    for (auto i = 1; i <= 3; ++i) {
+      auto settings = raft_config::quick();
+      settings.node_name = "n" + std::to_string(i);
+      settings.initial_members = members;
+      settings.initial_partitions = 6;
+      nodes.push_back(std::make_unique<web_node>(settings));
+      CAF_REQUIRE_EQUAL(nodes.back()->failure, "");
+    }
+    for (const auto& node : nodes)
+      CAF_REQUIRE(node->is_up());
+  }
+
+  web_answer get_from(std::size_t i, const std::string& path) {
+    httplib::Client client{"127.0.0.1", nodes[i]->port};
+    client.set_read_timeout(30);
+    return get(client, path);
+  }
+
+  web_answer post_to(std::size_t i, const std::string& path, const json& body) {
+    httplib::Client client{"127.0.0.1", nodes[i]->port};
+    client.set_read_timeout(30);
+    return post(client, path, body);
+  }
+};
+
+} // namespace
+
+CAF_TEST_FIXTURE_SCOPE(cluster_tests, fixture)
+
+CAF_TEST(each node shows and changes the whole cluster) {
+  for (std::size_t i = 0; i < 3; ++i) {
+    auto sees_all = [&] {
+      auto seen = get_from(i, "/v1/cluster").content;
+      return seen.is_object() && count_findings(seen["findings"]) == 0 && seen["members"].size() == 3
+             && seen["partitions"]["leader"].size() == 7;
+    };
+    CAF_CHECK(test::eventually(sees_all));
+  }
+  for (std::size_t i = 0; i < 3; ++i) {
+    auto target = "n" + std::to_string(i + 1);
+    auto moved = [&] { return post_to((i + 1) % 3, "/v1/partitions/1/transfer", {{"target", target}}).status == 200; };
+    CAF_CHECK(test::eventually(moved));
+    auto leads = [&] {
+      auto partition = get_from((i + 2) % 3, "/v1/partitions/1").content;
+      for (const auto& replica : partition["members"])
+        if (replica["node"] == target && replica["role"] == "leader")
+          return true;
+      return false;
+    };
+    CAF_CHECK(test::eventually(leads));
+  }
+  auto status = get_from(0, "/v1/status?node=n3").content;
+  CAF_CHECK(status["node"] == "n3");
+  CAF_CHECK_EQUAL(status["partitions"].size(), 7u);
+}
+
+CAF_TEST(any node drains another one) {
+  CAF_REQUIRE(test::eventually([&] {
+    return post_to(0, "/v1/partitions/1/transfer", {{"target", "n2"}}).status == 200;
+  }));
+  CAF_REQUIRE(test::eventually([&] { return get_from(1, "/v1/status").content["partitions"][1]["quiesced"] == true; }));
+  CAF_REQUIRE(test::eventually([&] { return post_to(0, "/v1/members/n2/drain", json::object()).status == 200; }));
+  CAF_CHECK(get_from(1, "/v1/status").content["partitions"][1]["role"] != "leader");
+  CAF_CHECK_EQUAL(post_to(0, "/v1/members/n9/drain", json::object()).status, 404);
+}
+
+CAF_TEST(with a dead member the others are ready but cannot stop) {
+  CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz?can_stop").status == 200; }));
+  CAF_CHECK(get_from(0, "/v1/diagnosis?without=n2&without=n3").content["without"]["can_stop"] == false);
+  CAF_CHECK_EQUAL(get_from(0, "/v1/diagnosis?without=n9").status, 404);
+  nodes[2]->stop_now();
+  CAF_CHECK(
+    test::eventually([&] { return get_from(0, "/readyz?can_stop").text.find("n3 is down") != std::string::npos; }));
+  CAF_CHECK_EQUAL(get_from(0, "/readyz?can_stop").status, 503);
+  CAF_CHECK(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
+  CAF_CHECK(test::eventually([&] {
+    auto found = get_from(1, "/v1/diagnosis").content;
+    return found["takes_writes"] == true && found["findings"][0]["code"] == "member_down";
+  }));
+}
+
+CAF_TEST(without a majority a node is not ready and says why) {
+  CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
+  nodes[1]->stop_now();
+  nodes[2]->stop_now();
+  CAF_CHECK(test::eventually([&] { return get_from(0, "/readyz").status == 503; }));
+  CAF_CHECK(test::eventually([&] {
+    return get_from(0, "/readyz").text.find("[-] partition 1 has no leader: a majority of its replicas must run")
+           != std::string::npos;
+  }));
+  CAF_CHECK_EQUAL(get_from(0, "/livez").status, 200);
+  json seen;
+  CAF_CHECK(test::eventually([&] {
+    seen = get_from(0, "/v1/cluster").content;
+    return seen.is_object() && count_findings(seen["findings"]) == 3 && seen["partitions"]["health"][1] == 7;
+  }));
+  CAF_MESSAGE(seen["findings"].dump(2));
+  CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);
+  CAF_CHECK(get_from(0, "/v1/partitions/1").content["events"][0]["text"] == "There is no leader.");
+  auto refused = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"timeout_ms", 300}});
+  CAF_MESSAGE(refused.text);
+  CAF_CHECK(refused.status == 503 || refused.status == 504);
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()

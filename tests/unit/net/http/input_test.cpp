@@ -1,0 +1,207 @@
+/// Wrong, hostile and random requests: each gets an answer with its reason, and the node continues.
+#define CAF_SUITE http
+#include <caf/test/unit_test.hpp>
+
+#include "actors/node/status_encoding.hpp"
+#include "net/http/request_head.hpp"
+#include "tests/fuzz/mutation.hpp"
+#include "tests/unit/net/http/support.hpp"
+#include "tests/unit/net/eventually.hpp"
+#include "tests/unit/net/raw_socket.hpp"
+
+using namespace http_test;
+using kommander::net::read_request_head;
+using kommander::net::request_head;
+
+namespace {
+
+constexpr std::size_t body_max = 1000;
+
+/// Returns the status of the refusal, or 200.
+int judge(const std::string& head) {
+  request_head out;
+  auto refused = read_request_head(head, body_max, out);
+  return refused ? refused->http : 200;
+}
+
+int judge_headers(const std::string& headers, const std::string& method = "POST") {
+  return judge(method + " /a HTTP/1.1\r\nHost: x\r\n" + headers + "\r\n");
+}
+
+struct fixture {
+  web_node node{small()};
+
+  fixture() {
+    CAF_REQUIRE(node.is_up());
+  }
+
+  static raft_config small() {
+    auto settings = raft_config::quick();
+    settings.payload_bytes_max = 1000;
+    return settings;
+  }
+
+  /// Returns the status in the answer to raw bytes; 0 without an answer.
+  int status_of(const std::string& request) {
+    test::raw_socket socket{node.where()};
+    socket.send(request);
+    auto answer = socket.receive(12);
+    return answer.size() == 12 ? std::atoi(answer.c_str() + 9) : 0;
+  }
+
+  int propose_status(const std::string& body) {
+    httplib::Client client{"127.0.0.1", node.port};
+    auto answer = read_answer(client.Post("/v1/partitions/1/propose", body, "application/json"));
+    CAF_MESSAGE(answer.text);
+    return answer.status;
+  }
+
+  bool is_alive() {
+    httplib::Client client{"127.0.0.1", node.port};
+    return get(client, "/livez").status == 200;
+  }
+};
+
+} // namespace
+
+CAF_TEST(a valid head is passed on with the known headers only) {
+  request_head out;
+  CAF_REQUIRE(
+    !read_request_head("POST /a?b=c HTTP/1.1\r\nHOST: h:1\r\nRange: bytes=0-1\r\nAuthorization: Bearer 100%25\r\n"
+                       "Accept-Encoding: br, gzip\r\nContent-Length: 7\r\n\r\n",
+                       body_max, out));
+  CAF_CHECK_EQUAL(out.text, "POST /a?b=c HTTP/1.1\r\nhost: h:1\r\nauthorization: Bearer 100%2525\r\n"
+                            "accept-encoding: gzip\r\ncontent-length: 7\r\n\r\n");
+  CAF_CHECK_EQUAL(out.body_bytes, 7u);
+  CAF_CHECK(out.keeps_alive);
+}
+
+CAF_TEST(each kind of invalid head has its status) {
+  CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 200);
+  CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\n\r\n"), 400);
+  CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n"), 408);
+  CAF_CHECK_EQUAL(judge("GET / HTTP/2\r\nHost: x\r\n\r\n"), 505);
+  CAF_CHECK_EQUAL(judge("BREW / HTTP/1.1\r\nHost: x\r\n\r\n"), 405);
+  CAF_CHECK_EQUAL(judge("GET http://x/ HTTP/1.1\r\nHost: x\r\n\r\n"), 400);
+  CAF_CHECK_EQUAL(judge("GET /" + std::string(3000, 'a') + " HTTP/1.1\r\nHost: x\r\n\r\n"), 414);
+  CAF_CHECK_EQUAL(judge(std::string(net::head_bytes_max, 'a')), 431);
+  CAF_CHECK_EQUAL(judge_headers("Host: y\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers("no colon\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers(" folded: x\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers("a: b\nc: d\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers(std::string{"a: \0b\r\n", 7}), 400);
+  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: chunked\r\n"), 411);
+  CAF_CHECK_EQUAL(judge_headers("Content-Encoding: gzip\r\n"), 415);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 1001\r\n"), 413);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 99999999999999999999999\r\n"), 413);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: -1\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 5\r\n", "GET"), 400);
+  std::string many;
+  for (auto i = 0; i < 200; ++i)
+    many += "a" + std::to_string(i) + ": b\r\n";
+  CAF_CHECK_EQUAL(judge_headers(many), 431);
+}
+
+CAF_TEST(the state of another node survives its way and damage is harmless) {
+  node_status all;
+  all.self = {node_id{3}, {"::1", 7000}, "n3"};
+  all.cluster_id = "default";
+  all.clock = {77, 3};
+  auto& partition = all.partitions.emplace_back();
+  partition.partition = partition_id{9};
+  partition.role = raft_role::leader;
+  partition.commit = log_index{12'345};
+  partition.restored = true;
+  partition.load.operations_per_second = 12.5;
+  partition.load.commit_wait_p99 = std::chrono::microseconds{700};
+  partition.failure = "none";
+  partition.peers.push_back({node_id{2}, log_index{7}, log_index{8}, true, std::chrono::milliseconds{5}, 9,
+                             catch_up_state::snapshot, snapshot_progress::sending, 10});
+  auto sent = encode(all);
+  auto found = decode_node_status(sent);
+  CAF_REQUIRE(found);
+  CAF_CHECK(caf::deep_to_string(*found) == caf::deep_to_string(all));
+  test::mutator mutator{1};
+  for (auto i = 0; i < 20'000; ++i)
+    if (auto damaged = decode_node_status(bytes{mutator.spoil(std::string{sent.view()})}))
+      CAF_REQUIRE(damaged->partitions.size() < 100u);
+}
+
+CAF_TEST_FIXTURE_SCOPE(input_tests, fixture)
+
+CAF_TEST(wrong paths methods and sizes have their status) {
+  CAF_CHECK_EQUAL(status_of("GET /nowhere HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404);
+  CAF_CHECK_EQUAL(status_of("POST /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"), 405);
+  CAF_CHECK_EQUAL(status_of("GET /v1/partitions/one HTTP/1.1\r\nHost: localhost\r\n\r\n"), 400);
+  CAF_CHECK_EQUAL(status_of("GET /v1/partitions/99 HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404);
+  CAF_CHECK_EQUAL(status_of("GET /%00%ff/../ HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404);
+  CAF_CHECK_EQUAL(status_of("hello\r\n\r\n"), 400);
+  CAF_CHECK_EQUAL(status_of("POST /v1/leave HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\n"), 413);
+  CAF_CHECK_EQUAL(status_of(std::string(20'000, 'a')), 431);
+  CAF_CHECK(is_alive());
+}
+
+CAF_TEST(wrong bodies name the field and the rule) {
+  CAF_CHECK_EQUAL(propose_status("{"), 400);
+  CAF_CHECK_EQUAL(propose_status("[]"), 400);
+  CAF_CHECK_EQUAL(propose_status("{}"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payloat":"x"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":7})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","payload_base64":"eA=="})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload_base64":"x"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","timeout_ms":-5})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","client":1.5})"), 400);
+  CAF_CHECK_EQUAL(propose_status("{\"payload\":\"\xff\"}"), 400);
+  CAF_CHECK_EQUAL(propose_status("{\"payload\":" + std::string(20'000, '[')), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":")" + std::string(1001, 'x') + R"("})"), 413);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x"})"), 200);
+}
+
+CAF_TEST(silent visitors do not keep others out) {
+  std::vector<std::unique_ptr<test::raw_socket>> silent;
+  for (auto i = 0; i < 150; ++i)
+    silent.push_back(std::make_unique<test::raw_socket>(node.where()));
+  CAF_CHECK(test::eventually([&] { return is_alive(); }));
+}
+
+CAF_TEST(a connection serves several requests) {
+  test::raw_socket socket{node.where()};
+  const std::string request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  socket.send(request + request + "GET /livez HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+  auto all = socket.receive(100'000);
+  std::size_t count = 0;
+  for (auto at = all.find("ok\n"); at != std::string::npos; at = all.find("ok\n", at + 1))
+    ++count;
+  CAF_CHECK_EQUAL(count, 3u);
+}
+
+CAF_TEST(random requests do not end the node) {
+  const std::string head = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ";
+  auto with = [&](const std::string& line, const std::string& body) {
+    return line + head + std::to_string(body.size()) + "\r\n\r\n" + body;
+  };
+  const std::vector<std::string> inputs{
+    with("POST /v1/partitions/1/propose",
+         R"({"type":"a","payloads":["x","y"],"client":3,"sequence":1,"timeout_ms":50})"),
+    with("POST /v1/partitions/1/query", R"({"payload_base64":"cmF3","policy":"local","timeout_ms":50})"),
+    with("POST /v1/partitions/1/transfer", R"({"target":"n1"})"),
+    with("POST /v1/operations/5/cancel", R"({"timeout_ms":50})"),
+    with("GET /v1/status?partition=1&node=n1", ""),
+    with("GET /v1/partitions/1", ""),
+  };
+  test::mutator mutator{4711};
+  std::size_t requests = 0;
+  for (auto end = std::chrono::steady_clock::now() + std::chrono::seconds{4}; std::chrono::steady_clock::now() < end;) {
+    test::raw_socket socket{node.where()};
+    socket.send(mutator.spoil(inputs[mutator.random()() % inputs.size()]));
+    socket.end_sending(); // an incomplete request ends at once
+    socket.receive(1000);
+    ++requests;
+  }
+  CAF_MESSAGE(requests << " requests");
+  CAF_CHECK(requests > 100);
+  CAF_CHECK(is_alive());
+  CAF_CHECK(node.is_up());
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()

@@ -1,0 +1,591 @@
+/// A backup through the HTTP port while writes go on, its check, and new clusters from it.
+#define CAF_SUITE backup
+
+#include <caf/test/unit_test.hpp>
+
+#include "kommander/backup.hpp"
+#include "tests/unit/net/http/support.hpp"
+#include "tests/unit/net/eventually.hpp"
+
+#include <atomic>
+#include <fstream>
+#include <future>
+#include <random>
+#include <thread>
+
+#include <nlohmann/json.hpp>
+#include <sys/stat.h>
+
+#include "actors/common/entry_line.hpp"
+#include "actors/common/running_digest.hpp"
+#include "kommander/testing/memory_wal_faults.hpp"
+
+using namespace kommander;
+using namespace std::chrono_literals;
+using http_test::free_port;
+
+namespace {
+
+constexpr partition_id first{1}, second{2};
+
+/// False while state machines wait before they load their data.
+std::atomic<bool> may_load{true};
+
+/// Appends each payload to the text of its type, so that an entry that is applied twice shows.
+struct journal : keyed_map {
+  journal() {
+    may_load.wait(false);
+  }
+
+  void apply(const entry& next) override {
+    if (next.payload.view() == "poison")
+      throw std::runtime_error{"no machine can apply this"};
+    values[next.type] += next.payload.view();
+  }
+};
+
+struct app_config : caf::actor_system_config {
+  app_config() {
+    load<caf::io::middleman>();
+    setup(*this);
+  }
+};
+
+/// Node with data on disk, frequent compaction and an HTTP port.
+class stored_node {
+public:
+  stored_node(const std::string& name, const std::string& folder, const std::string& others = {},
+              bool keeps_data = true)
+    : port{free_port()} {
+    auto settings = raft_config::quick();
+    settings.node_name = name;
+    settings.port = raft_port;
+    settings.http_port = port;
+    settings.data_dir = folder + "/log";
+    settings.join = others;
+    settings.initial_partitions = 2;
+    settings.compact_every_operations = 50;
+    keyed_state_options options;
+    if (keeps_data)
+      options.folder = folder + "/data";
+    options.save_every = 20;
+    auto started = spawn_raft(system_, settings, spawn_keyed_state<journal>(system_, options));
+    if (!started)
+      CAF_FAIL(started.error().message);
+    node = *std::move(started);
+  }
+
+  ~stored_node() {
+    call(node, stop{});
+    node = raft_actor{};
+  }
+
+  /// Returns the text of a type after all acknowledged writes.
+  std::string read(partition_id partition, const std::string& type) {
+    auto found = call(node, query{partition, bytes{type}});
+    if (!found)
+      CAF_FAIL(found.error().message);
+    return std::string{found->answer.view()};
+  }
+
+  [[nodiscard]] std::string member(const std::string& name) const {
+    return name + "@127.0.0.1:" + std::to_string(raft_port);
+  }
+
+  const std::uint16_t raft_port = free_port();
+  const std::uint16_t port;
+  raft_actor node;
+
+private:
+  app_config config_;
+  caf::actor_system system_{config_};
+};
+
+propose numbered(partition_id partition, std::uint64_t sequence) {
+  propose next{partition, "text", std::to_string(sequence) + " "};
+  next.client = client_id{77};
+  next.sequence = sequence;
+  return next;
+}
+
+/// Writes each number to the first partition and then to the second one, until it is destroyed.
+class writer {
+public:
+  explicit writer(raft_actor node) : node_{std::move(node)}, thread_{[this] { run(); }} {}
+
+  ~writer() {
+    stops_ = true;
+    thread_.join();
+  }
+
+  void await(std::uint64_t number) const {
+    for (auto seen = written_.load(); seen < number; seen = written_.load())
+      written_.wait(seen);
+  }
+
+  [[nodiscard]] std::uint64_t written() const {
+    return written_;
+  }
+
+private:
+  void run() {
+    for (std::uint64_t number = 1; !stops_; ++number) {
+      for (auto partition : {first, second})
+        while (!call(node_, numbered(partition, number))) // a repeated request is applied once
+          continue;
+      written_ = number;
+      written_.notify_all();
+    }
+  }
+
+  raft_actor node_;
+  std::atomic<std::uint64_t> written_{0};
+  std::atomic<bool> stops_{false};
+  std::thread thread_;
+};
+
+void store(const std::string& path, const std::string& content) {
+  std::ofstream{path, std::ios::binary | std::ios::trunc} << content;
+}
+
+std::string load(const std::string& path) {
+  std::ifstream file{path, std::ios::binary};
+  return {std::istreambuf_iterator<char>{file}, {}};
+}
+
+/// A connection to /v1/hold.
+class open_hold {
+public:
+  explicit open_hold(const stored_node& node) : thread_{[this, &node] { read(node.port); }} {
+    parameter = "hold=" + number_.get_future().get();
+  }
+
+  ~open_hold() {
+    ends_ = true;
+    thread_.join();
+  }
+
+  std::string parameter;
+
+private:
+  void read(std::uint16_t port) {
+    auto is_first = true;
+    httplib::Client{"127.0.0.1", port}.Get("/v1/hold", [&](const char* data, std::size_t size) {
+      if (std::exchange(is_first, false))
+        number_.set_value({data, size - 1});
+      return !ends_;
+    });
+    if (is_first)
+      number_.set_value("refused");
+  }
+
+  std::promise<std::string> number_;
+  std::atomic<bool> ends_{false};
+  std::thread thread_;
+};
+
+/// Copies all partitions as an operator would with curl. Returns the time of the backup.
+std::uint64_t copy_all(const stored_node& from, const std::string& folder) {
+  std::filesystem::create_directories(folder);
+  httplib::Client client{"127.0.0.1", from.port};
+  client.set_read_timeout(40s);
+  std::uint64_t time = 0;
+  std::map<partition_id, std::string> next;
+  open_hold hold{from};
+  for (auto id : {partition_id{}, first, second}) {
+    auto state = client.Get("/v1/partitions/" + to_string(id) + "/state?" + hold.parameter);
+    CAF_REQUIRE(state);
+    next[id] = "1";
+    if (state->status == 409)
+      continue; // the log is complete
+    CAF_REQUIRE_EQUAL(state->status, 200);
+    store(state_file_of(folder, id), state->body);
+    next[id] = std::to_string(std::stoull(state->get_header_value("Kommander-Index")) + 1);
+    time = std::max<std::uint64_t>(time, std::stoull(state->get_header_value("Kommander-Time")));
+  }
+  auto status = call(from.node, get_status{});
+  CAF_REQUIRE(status.ok());
+  time = std::max(time, status->clock.milliseconds());
+  for (const auto& [id, index] : next) {
+    auto log = client.Get("/v1/partitions/" + to_string(id) + "/log?from=" + index + "&until=" + std::to_string(time));
+    CAF_REQUIRE(log);
+    CAF_REQUIRE_EQUAL(log->status, 200);
+    store(log_file_of(folder, id), log->body);
+  }
+  return time;
+}
+
+/// Returns "1 2 3 … last ".
+std::string numbers(std::uint64_t last) {
+  std::string result;
+  for (std::uint64_t i = 1; i <= last; ++i)
+    result += std::to_string(i) + " ";
+  return result;
+}
+
+std::uint64_t last_number(const std::string& text) {
+  auto begin = text.find_last_of(' ', text.size() - 2);
+  return std::stoull(text.substr(begin == std::string::npos ? 0 : begin + 1));
+}
+
+std::uint64_t restore(const std::string& backup, const std::string& folder, const std::string& member) {
+  auto node = parse_member(member);
+  CAF_REQUIRE(node.ok());
+  node->node.name = node->name;
+  std::filesystem::create_directories(folder);
+  auto report = restore_offline(rocksdb_wal(folder + "/log"), {backup, node->node});
+  if (!report)
+    CAF_FAIL(report.error().message);
+  return report->map.roster.members.size();
+}
+
+/// A small, sealed backup that a test changes.
+struct crafted_backup {
+  explicit crafted_backup(bool has_states) {
+    stored_node old{"n1", files / "old", {}, has_states};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    for (std::uint64_t i = 1; i <= 5; ++i)
+      CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+    propose manual{first, "text", "undecided"};
+    manual.auto_commit = false;
+    CAF_REQUIRE(call(old.node, manual).ok());
+    time = copy_all(old, folder);
+    CAF_REQUIRE(seal_backup(folder, time).ok());
+  }
+
+  result<backup_report> restore(const wal_factory& log = memory_wal()) const {
+    return restore_offline(log, {folder, {node_id{1}, {"127.0.0.1", 1}, "n1"}});
+  }
+
+  /// Writes a manifest with the right digest.
+  void store_manifest(const nlohmann::ordered_json& content) const {
+    running_digest digest;
+    digest.add(content.dump());
+    store(manifest, nlohmann::ordered_json{{"digest", digest.text()}, {"backup", content}}.dump());
+  }
+
+  test::temporary_directory files{true};
+  std::string folder = files / "backup";
+  std::string manifest = folder + "/manifest.json";
+  std::uint64_t time = 0;
+};
+
+std::string mutated(std::string content, std::mt19937_64& random) {
+  auto at = random() % (content.size() + 1);
+  switch (random() % 4) {
+    case 0: return content.erase(at, random() % 8 + 1);
+    case 1: return content.insert(at, std::string(random() % 9 + 1, '\xff') + '\x01'); // a huge number
+    case 2: return content.replace(at, 1, 1, static_cast<char>(random() % 4));
+    default: return content.replace(at, 1, 1, static_cast<char>(random()));
+  }
+}
+
+/// Changes the kind, the time or the payload of one entry, so that its line stays valid.
+std::string with_other_entry(const std::string& lines, std::mt19937_64& random) {
+  auto begin = lines.rfind('\n', random() % lines.size()) + 1;
+  auto size = lines.find('\n', begin) - begin;
+  auto found = parse_entry_line(std::string_view{lines}.substr(begin, size));
+  if (!found)
+    return lines;
+  if (auto what = random() % 8; what == 0)
+    found->kind = static_cast<entry_kind>(random() % 7);
+  else if (what == 1)
+    found->time.time = random() % 2;
+  else
+    found->payload = bytes{mutated(std::string{found->payload.view()}, random)};
+  return std::string{lines}.replace(begin, size + 1, to_line(*found));
+}
+
+} // namespace
+
+CAF_TEST(a hold retains the entries after a state until its log is read or its visitor leaves) {
+  test::temporary_directory files{true};
+  stored_node one{"n1", files / "n1"};
+  CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
+  auto replica = [&](partition_id id) { return *call(one.node, get_partition_status{id}); };
+  httplib::Client client{"127.0.0.1", one.port};
+  client.set_read_timeout(40s);
+  auto get = [&](partition_id id, const std::string& what) {
+    auto answer = client.Get("/v1/partitions/" + to_string(id) + "/" + what);
+    CAF_REQUIRE(answer);
+    return *answer;
+  };
+  writer load{one.node};
+  load.await(30);
+  std::optional<open_hold> hold{one};
+  auto parameter = hold->parameter;
+  std::map<partition_id, log_index> copied;
+  for (auto id : {first, second})
+    copied[id] = log_index{std::stoull(get(id, "state?" + parameter).get_header_value("Kommander-Index"))};
+  CAF_CHECK(test::eventually([&] { return replica(second).compaction == compaction_obstacle::hold; }));
+  CAF_CHECK(replica(second).first <= copied[second] + 1);
+
+  auto until = "&until=" + std::to_string(call(one.node, get_status{})->clock.milliseconds()) + "&";
+  CAF_CHECK_EQUAL(get(first, "log?from=" + to_string(copied[first] + 1) + until + parameter).status, 200);
+  CAF_CHECK(test::eventually([&] { return replica(first).holds == 0 && replica(first).first > copied[first] + 1; }));
+  CAF_CHECK_EQUAL(replica(second).holds, 1u);
+
+  hold.reset();
+  CAF_CHECK(test::eventually([&] { return replica(second).holds == 0 && replica(second).first > copied[second] + 1; }));
+  CAF_CHECK_EQUAL(get(second, "state?" + parameter).status, 404);
+}
+
+CAF_TEST(a backup under writes becomes a larger cluster with other names) {
+  test::temporary_directory files{true};
+  auto backup = files / "backup";
+  std::uint64_t before = 0;
+  std::uint64_t after = 0;
+  std::uint64_t old_last = 0;
+  {
+    stored_node old{"n1", files / "old"};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    writer load{old.node};
+    load.await(200);
+    before = load.written();
+    auto time = copy_all(old, backup);
+    after = load.written() + 1;
+    load.await(after + 50);
+    auto sealed = seal_backup(backup, time);
+    if (!sealed)
+      CAF_FAIL(sealed.error().message);
+    CAF_CHECK(sealed->partitions.at(1).state); // otherwise the test is only about the log
+    old_last = sealed->partitions.at(1).last.value();
+  }
+  auto checked = check_backup(backup);
+  CAF_REQUIRE(checked.ok());
+  CAF_CHECK(checked->warnings.empty());
+
+  // The old data of the state machine are still there, and later than the backup.
+  std::filesystem::create_directories(files / "new1");
+  std::filesystem::copy(files / "old/data", files / "new1/data", std::filesystem::copy_options::recursive);
+  CAF_CHECK_EQUAL(restore(backup, files / "new1", "m1@127.0.0.1:4000"), 1u);
+  may_load = false; // the log is committed before the state machine tells what it holds
+  stored_node one{"m1", files / "new1"};
+  CAF_CHECK(test::eventually([&] {
+    auto status = call(one.node, get_status{{first, second}});
+    return status.ok() && status->partitions.size() == 2 && std::ranges::all_of(status->partitions, [](const auto& x) {
+             return x.role == raft_role::leader && x.commit == x.last;
+           });
+  }));
+  may_load = true;
+  may_load.notify_all();
+  CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
+  auto text = one.read(first, "text");
+  auto last = last_number(text);
+  CAF_MESSAGE(before << " to " << after << " at the backup, restored " << last);
+  CAF_CHECK(last >= before);
+  CAF_CHECK(last <= after);
+  CAF_CHECK_EQUAL(text, numbers(last));
+  auto other = last_number(one.read(second, "text"));
+  CAF_CHECK(other == last || other + 1 == last); // each number goes to the first partition first
+
+  // A retry is not applied twice, new requests are.
+  CAF_CHECK(call(one.node, numbered(first, last)).ok());
+  CAF_CHECK_EQUAL(one.read(first, "text"), text);
+  CAF_CHECK(call(one.node, numbered(first, last + 1)).ok());
+  propose fresh{first, "fresh", "x"};
+  fresh.client = client_id{78};
+  fresh.sequence = 1;
+  auto written = call(one.node, fresh);
+  CAF_REQUIRE(written.ok());
+  CAF_CHECK(written->index.value() > old_last);
+
+  // Two more nodes join, and have everything.
+  stored_node two{"m2", files / "new2", one.member("m1")};
+  stored_node three{"m3", files / "new3", one.member("m1")};
+  for (auto* node : {&two, &three}) {
+    auto joined = call(node->node, join{});
+    CAF_CHECK_EQUAL(joined ? "" : joined.error().message, "");
+    CAF_CHECK_EQUAL(node->read(first, "text"), numbers(last + 1));
+  }
+}
+
+CAF_TEST(data that are only in the log are restored from the log) {
+  test::temporary_directory files{true};
+  auto backup = files / "backup";
+  {
+    stored_node old{"n1", files / "old", {}, false};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    auto poison = call(old.node, propose{first, "text", "poison"});
+    CAF_REQUIRE(!poison.ok());
+    auto ticket = parse_timestamp(poison.error().message.substr(poison.error().message.rfind(' ') + 1));
+    CAF_REQUIRE(ticket);
+    CAF_REQUIRE(test::eventually([&] { return call(old.node, rollback_proposal{first, *ticket}).ok(); }));
+    for (std::uint64_t i = 1; i <= 100; ++i)
+      CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+    auto sealed = seal_backup(backup, copy_all(old, backup));
+    if (!sealed)
+      CAF_FAIL(sealed.error().message);
+    CAF_CHECK(!sealed->partitions.at(1).state);
+  }
+  restore(backup, files / "new", "m1@127.0.0.1:4000");
+  for (auto start = 0; start < 2; ++start) {
+    stored_node one{"m1", files / "new", {}, false};
+    CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
+    CAF_CHECK(call(one.node, numbered(first, 100)).ok());
+    CAF_CHECK_EQUAL(one.read(first, "text"), numbers(100));
+  }
+}
+
+CAF_TEST(each damaged or missing file is found) {
+  test::temporary_directory files{true};
+  auto backup = files / "backup";
+  {
+    stored_node old{"n1", files / "old"};
+    CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+    for (std::uint64_t i = 1; i <= 100; ++i)
+      CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+    auto time = copy_all(old, backup);
+    auto unfinished = check_backup(backup);
+    CAF_REQUIRE(!unfinished);
+    CAF_CHECK(unfinished.error().message.find("no complete backup") != std::string::npos);
+    CAF_REQUIRE(seal_backup(backup, time).ok());
+  }
+  CAF_REQUIRE(check_backup(backup).ok());
+  std::size_t seen = 0;
+  std::vector<std::string> paths;
+  for (const auto& file : std::filesystem::directory_iterator{backup})
+    paths.push_back(file.path().string());
+  for (const auto& path : paths) {
+    auto content = load(path);
+    if (content.empty())
+      continue;
+    ++seen;
+    auto expect_damage = [&](const std::string& damaged) {
+      store(path, damaged);
+      auto found = check_backup(backup);
+      CAF_REQUIRE(!found);
+      CAF_CHECK(found.error().message.find(path) != std::string::npos);
+      auto log = restore_offline(memory_wal(), {backup, {node_id{1}, {"127.0.0.1", 1}, "n1"}});
+      CAF_CHECK(!log);
+    };
+    auto flipped = content;
+    flipped[content.size() / 2] ^= 1;
+    expect_damage(flipped);
+    expect_damage(content.substr(0, content.size() / 2));
+    expect_damage({});
+    std::filesystem::remove(path);
+    CAF_CHECK(!check_backup(backup));
+    store(path, content);
+  }
+  CAF_CHECK(seen >= 4u); // three exported states and the manifest
+  CAF_CHECK(check_backup(backup).ok());
+}
+
+CAF_TEST(a manifest with a right digest and wrong content is refused) {
+  using json = nlohmann::ordered_json;
+  crafted_backup backup{true};
+  const auto good = json::parse(load(backup.manifest))["backup"];
+  const json wrong_values[] = {
+    nullptr,          true,          -1, 1.5, UINT64_MAX, "x", "../backup/partition-0.log", "/dev/zero", json::array(),
+    json::array({1}), json::object()};
+  for (const auto* field :
+       {"", "/format", "/time_ms", "/files", "/files/0", "/files/0/file", "/files/0/bytes", "/files/0/xxh3"})
+    for (const auto& value : wrong_values) {
+      auto changed = good;
+      changed[json::json_pointer{field}] = value;
+      backup.store_manifest(changed);
+      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
+    }
+  std::string deep = std::string(500'000, '[') + std::string(500'000, ']');
+  store(backup.manifest, R"({"digest":"","backup":)" + deep + "}");
+  CAF_CHECK(!check_backup(backup.folder));
+  backup.store_manifest(good);
+  CAF_REQUIRE(check_backup(backup.folder).ok());
+  for (const auto& path : {backup.manifest, state_file_of(backup.folder, first), log_file_of(backup.folder, first)}) {
+    auto content = load(path);
+    auto expect_refusal = [&] {
+      CAF_CHECK(!check_backup(backup.folder) && !backup.restore());
+      CAF_CHECK(path == backup.manifest || !seal_backup(backup.folder, backup.time));
+      std::filesystem::remove(path);
+    };
+    store(path, deep);
+    expect_refusal();
+    store(path, {});
+    std::filesystem::resize_file(path, std::uint64_t{1} << 40); // a hole
+    expect_refusal();
+    CAF_REQUIRE_EQUAL(::mkfifo(path.c_str(), 0600), 0);
+    expect_refusal();
+    std::filesystem::create_symlink("/dev/zero", path);
+    expect_refusal();
+    std::filesystem::create_directory(path);
+    expect_refusal();
+    store(path, content);
+  }
+  CAF_CHECK(backup.restore().ok());
+}
+
+CAF_TEST(mutated files with a new seal are restored or refused) {
+  std::mt19937_64 random{1};
+  for (auto has_states : {true, false}) {
+    crafted_backup backup{has_states};
+    std::size_t refused = 0, restored = 0;
+    for (auto round = 0; round < 600; ++round) {
+      partition_id id{random() % 2};
+      auto is_state = has_states && random() % 4 != 0;
+      auto path = is_state ? state_file_of(backup.folder, id) : log_file_of(backup.folder, id);
+      auto content = load(path);
+      if (content.empty())
+        continue;
+      store(path, is_state || random() % 4 == 0 ? mutated(content, random) : with_other_entry(content, random));
+      ++(seal_backup(backup.folder, backup.time) && backup.restore() ? restored : refused);
+      store(path, content);
+    }
+    CAF_CHECK(refused > 20 && restored > 20);
+  }
+}
+
+CAF_TEST(no node starts with the log of an interrupted restore) {
+  crafted_backup backup{true};
+  auto disk = make_memory_wal_store();
+  fail_writes(*disk, 1, "the machine has failed");
+  CAF_REQUIRE(!backup.restore(memory_wal(disk)));
+  heal(*disk);
+  app_config config;
+  caf::actor_system system{config};
+  raft_parts parts;
+  parts.wal = memory_wal(disk);
+  parts.transport = middleman_transport();
+  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), machine_handle{});
+  CAF_REQUIRE(!started);
+  CAF_CHECK(started.error().message.find("incomplete copy or restore") != std::string::npos);
+}
+
+CAF_TEST(the log over HTTP follows until an entry is compacted away) {
+  test::temporary_directory files{true};
+  stored_node old{"n1", files / "old"};
+  CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
+  httplib::Client client{"127.0.0.1", old.port};
+  std::atomic<int> found{0};
+  std::thread reader{[&] {
+    std::string lines;
+    client.Get("/v1/partitions/1/log?from=1", [&](const char* data, std::size_t size) {
+      lines.append(data, size);
+      found = static_cast<int>(std::ranges::count(lines, '\n'));
+      found.notify_all();
+      return lines.find(R"("sequence":10)") == std::string::npos;
+    });
+    found = -1;
+    found.notify_all();
+  }};
+  for (std::uint64_t i = 1; i <= 10; ++i) {
+    auto seen = found.load();
+    CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+    if (i < 10)
+      found.wait(seen); // the stream shows each entry while the connection is open
+  }
+  reader.join();
+  for (std::uint64_t i = 11; i <= 400; ++i)
+    CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
+  auto gone = client.Get("/v1/partitions/1/log?from=1");
+  CAF_REQUIRE(gone);
+  CAF_CHECK_EQUAL(gone->status, 410);
+  auto available = http_test::json::parse(gone->body)["first_index"].get<std::uint64_t>();
+  CAF_CHECK(available > 1u);
+  auto rest = client.Get("/v1/partitions/1/log?follow=0&from=" + std::to_string(available));
+  CAF_REQUIRE(rest);
+  CAF_CHECK_EQUAL(rest->status, 200);
+  CAF_CHECK(rest->body.starts_with("{\"index\":" + std::to_string(available) + ","));
+  CAF_CHECK(client.Get("/v1/partitions/1/log?from=x")->status == 400);
+  CAF_CHECK(client.Get("/v1/partitions/9/log")->status == 404);
+}
