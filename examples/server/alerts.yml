@@ -1,4 +1,4 @@
-# Alarms for Prometheus. README.md names the remedy for each.
+# Alarms for Prometheus. handbook/alarms.md names the remedy for each.
 groups:
   - name: kommander
     rules:

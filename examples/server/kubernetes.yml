@@ -1,4 +1,4 @@
-# Three nodes on Kubernetes, with certificates. README.md shows how to make the secret "kommander-certificates".
+# Three nodes on Kubernetes, with certificates. handbook/kubernetes.md makes the secret "kommander-certificates".
 apiVersion: v1
 kind: Service
 metadata:

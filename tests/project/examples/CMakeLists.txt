@@ -4,12 +4,12 @@ kommander_tests(server_options SOURCES options_test.cpp "${PROJECT_SOURCE_DIR}/e
                 LINK kommander CLI11::CLI11 READS_CHECKOUT)
 target_compile_definitions(test-server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 # The examples of the reference, as they stand there.
-set(reference "${PROJECT_SOURCE_DIR}/include/kommander/README.md")
+set(reference "${PROJECT_SOURCE_DIR}/include/reference/examples.md" "${PROJECT_SOURCE_DIR}/include/reference/test-examples.md")
 set(reference_examples "${CMAKE_CURRENT_BINARY_DIR}/reference_examples.inc")
 add_custom_command(
   OUTPUT "${reference_examples}"
-  COMMAND awk "/^```cpp/ { on = 1; next } /^```/ { on = 0; print \"\" } on" "${reference}" > "${reference_examples}"
-  DEPENDS "${reference}"
+  COMMAND awk "/^```cpp/ { on = 1; next } /^```/ { on = 0; print \"\" } on" ${reference} > "${reference_examples}"
+  DEPENDS ${reference}
   VERBATIM)
 kommander_tests(reference_examples SOURCES reference_test.cpp "${reference_examples}" LINK kommander SINGLE_FILES)
 target_include_directories(test-reference_examples PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")

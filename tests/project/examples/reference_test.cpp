@@ -1,4 +1,4 @@
-/// The examples of include/kommander/README.md compile and do what they say.
+/// The examples in include/reference/ compile and do what they say.
 #define CAF_SUITE reference_examples
 #include <caf/test/unit_test.hpp>
 

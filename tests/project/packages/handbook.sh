@@ -1,9 +1,9 @@
 #!/bin/sh
-# Runs the commands of the handbook (examples/server/README.md) on machines: a cluster begins, gets a fourth node,
+# Runs the commands of the handbook (examples/server/handbook/) on machines: a cluster begins, gets a fourth node,
 # restarts, gets a new disk, and loses the fourth node. Then promtool checks the alarms and the metrics.
 #   unshare … sh handbook.sh PACKAGES CHECKOUT
 . "$(dirname "$0")/machines.sh"
-handbook=examples/server/README.md
+handbook=examples/server/handbook
 install_packages
 mkdir "$work/certificates"
 

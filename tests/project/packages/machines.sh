@@ -29,7 +29,7 @@ make_root() {
 install_packages() {
   make_root installed
   cp "$packages"/kommander*.deb "$work/installed/root/tmp"
-  install -m 755 "$checkout/tests/packages/systemctl" "$work/installed/root/usr/bin/systemctl"
+  install -m 755 "$checkout/tests/project/packages/systemctl" "$work/installed/root/usr/bin/systemctl"
   rm -f "$work/installed/root/var/lib/man-db/auto-update" # otherwise dpkg indexes all manuals of this machine
   chroot "$work/installed/root" sh -c 'dpkg --force-unsafe-io --install /tmp/kommander*.deb'
 }
@@ -52,8 +52,8 @@ on() {
   nsenter --target "$(cat "$work/n$1/pid")" --net --uts chroot "$work/n$1/root" bash -euc "cd /root; $2"
 }
 
-# block <name> <file>: prints the code block of a document that begins with ```<language> <name>.
+# block <name> <page or folder of pages>: prints the code block that begins with ```<language> <name>.
 block() {
-  awk -v name="$1" '/^```/ { on = !on && $2 == name; next } on' "$checkout/$2" | grep . \
+  find "$checkout/$2" -name '*.md' -exec awk -v name="$1" '/^```/ { on = !on && $2 == name; next } on' {} + | grep . \
     || { echo "$2 has no block \"$1\"" >&2; exit 1; }
 }

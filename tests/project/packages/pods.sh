@@ -8,7 +8,7 @@ install_packages
 
 mkdir "$work/certificates"
 block certificates net/README.md >"$work/commands"
-block kubernetes-certificates examples/server/README.md >>"$work/commands"
+block kubernetes-certificates examples/server/handbook/kubernetes.md >>"$work/commands"
 (cd "$work/certificates" && bash -eu "$work/commands") >"$work/output" 2>&1 || { cat "$work/output"; exit 1; }
 
 command=$(sed -n "s/^ *command: \\[\"\\/bin\\/sh\", \"-c\", '\\(.*\\)', \"sh\"\\]/\\1/p" "$manifest")

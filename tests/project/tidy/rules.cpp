@@ -50,7 +50,7 @@ std::string zone_of(const std::string& path) {
   return path.substr(first + 1, path.find('/', first + 1) - first - 1);
 }
 
-/// Folders whose headers each folder may include beside its own and include/ (actors/README.md).
+/// Folders whose headers each folder may include beside its own and include/ (actors/design/includes.md).
 bool may_include(const std::string& from, const std::string& to) {
   using folders = std::set<std::string>;
   static const std::map<std::string, folders> allowed{
@@ -146,7 +146,7 @@ std::string read_file(const fs::path& path) {
 
 source_tree read_sources(const std::string& root) {
   source_tree result;
-  for (const auto* folder : {"include", "actors", "wal", "net", "tests", "examples", "cmake", ".ci"})
+  for (const auto* folder : project_folders)
     for (const auto& x : fs::recursive_directory_iterator{fs::path{root} / folder}) {
       auto path = fs::relative(x.path(), root).string();
       if (x.is_regular_file()
@@ -258,7 +258,7 @@ std::string with_settings(const std::string& reference) {
 
 complaints check_settings(const source_tree& tree) {
   complaints out;
-  const std::string reference = "include/kommander/README.md";
+  const std::string reference = "include/reference/settings.md";
   if (with_settings(tree.at(reference)) != tree.at(reference))
     out.push_back(reference
                   + " has another table of settings than actors/common/config.cpp; KOMMANDER_UPDATE=1 sh "

@@ -1,6 +1,7 @@
 /// The rules of structure that a machine can check, as functions from source text to complaints.
 #pragma once
 
+#include <array>
 #include <map>
 #include <string>
 #include <vector>
@@ -12,6 +13,9 @@ using source_tree = std::map<std::string, std::string>;
 
 /// Each one is a sentence with the place, the problem and the remedy.
 using complaints = std::vector<std::string>;
+
+inline constexpr std::array project_folders{"include",  "actors", "wal", "net",    "tests",
+                                            "examples", "cmake",  ".ci", ".github"};
 
 /// Reads all C++ files, scripts and build files of the project's folders.
 source_tree read_sources(const std::string& root);
@@ -35,7 +39,7 @@ complaints check_words(const source_tree& tree);
 /// `code_max` in all code and its comments. The count may only fall.
 complaints check_language(const source_tree& tree, std::size_t code_max);
 
-/// Returns the reference, include/kommander/README.md, with the table of settings that the library yields.
+/// Returns the reference, include/reference/settings.md, with the table of settings that the library yields.
 std::string with_settings(const std::string& reference);
 
 /// The reference has this table, and the table has all members of `raft_config`.

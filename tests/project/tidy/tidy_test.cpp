@@ -1,4 +1,5 @@
 /// The project keeps its own rules of structure; and each rule is seen to catch what breaks it.
+#include "tests/project/tidy/documents.hpp"
 #include "tests/project/tidy/limits.hpp"
 #include "tests/project/tidy/rules.hpp"
 #include "tests/project/tidy/scan.hpp"
@@ -100,13 +101,23 @@ CAF_TEST(sentences name their subject) {
 }
 
 CAF_TEST(the reference has all settings) {
-  const std::string path = "include/kommander/README.md";
+  const std::string path = "include/reference/settings.md";
   if (std::getenv("KOMMANDER_UPDATE") != nullptr) {
     auto updated = with_settings(project().at(path)); // before the file is opened, and empty
     std::ofstream{KOMMANDER_SOURCE_DIR "/" + path} << updated;
   } else {
     expect_none(check_settings(project()));
   }
+}
+
+CAF_TEST(the pages are short and their links lead somewhere) {
+  auto tree = read_checkout(KOMMANDER_SOURCE_DIR);
+  CAF_CHECK(tree.contains(".github/CONTRIBUTING.md"));
+  CAF_CHECK(tree.contains("examples/server/alerts.yml"));
+  expect_none(check_links(tree));
+  expect_none(check_named_pages(tree));
+  expect_none(check_reachability(tree));
+  expect_none(check_page_sizes(tree));
 }
 
 CAF_TEST(each limit has a row and a test) {
@@ -139,13 +150,13 @@ CAF_TEST(a sentence without a subject and a missing setting are found) {
                             0),
              "a.md");
   auto tree = project();
-  auto& reference = tree.at("include/kommander/README.md");
+  auto& reference = tree.at("include/reference/settings.md");
   reference = with_settings(reference);
   expect_none(check_settings(tree));
   reference.replace(reference.find("| `port`"), 1, "!");
   expect_one(check_settings(tree), "another table of settings");
   tree = project();
-  tree.at("include/kommander/README.md") = with_settings(tree.at("include/kommander/README.md"));
+  tree.at("include/reference/settings.md") = with_settings(tree.at("include/reference/settings.md"));
   auto& config = tree.at("include/kommander/config.hpp");
   config.insert(config.find("  std::uint16_t port"), "  int new_setting = 0;\n");
   expect_one(check_settings(tree), "new_setting");
@@ -153,7 +164,7 @@ CAF_TEST(a sentence without a subject and a missing setting are found) {
 
 CAF_TEST(a limit without its test or with another default is found) {
   auto tree = project();
-  auto& page = tree.at("include/reference/limits.md");
+  auto& page = tree.at("include/reference/limits/proposals.md");
   const auto complete = page;
   page = complete + "| a limit | 1 | a refusal | a remedy | `tidy: no such test` |\n";
   expect_one(check_tests_of_limits(tree), "no such test");
@@ -161,6 +172,49 @@ CAF_TEST(a limit without its test or with another default is found) {
   expect_one(check_tests_of_limits(tree), "no test for a limit");
   page.insert(page.find("`payload_bytes_max` = ") + 22, "1");
   expect_one(check_settings_of_limits(tree), "payload_bytes_max");
+}
+
+CAF_TEST(a link to a missing file or folder or heading is found) {
+  auto with = [](const std::string& text) {
+    return check_links(
+      {{"a/from.md", "# Own\n" + text + "\n"},
+       {"b/README.md", "# The `wal`, and [CAF 1.x](c/d.cpp)\n## Twice\n## Twice\n```sh\n# code\n```\n"},
+       {"b/c/d.cpp", "# define\n"}});
+  };
+  expect_none(with("[1](../b/README.md) [2](../b/) [3](../b/c) [4](../b/c/) [`5`](../b/c/d.cpp) [6](#own)"));
+  expect_none(with("[1](../b/README.md#the-wal-and-caf-1x) [2](../b#twice) [3](../b/README.md#twice-1)"));
+  expect_none(with("[site](https://example.org/x) `[](int x)`\n  ```cpp\n  [](int y) {}\n  ```"));
+  for (std::string wrong : {"b/README.md", "../b/c/d", "../b/e/", "../b/c/d.cpp/", "/b/README.md", "#twice",
+                            "../b/README.md#twice-2", "../b/README.md#code", "../b/c/d.cpp#define", "../b/c#own"})
+    expect_one(with("[right](#own) and [`wrong`](" + wrong + ")"), "a/from.md has a link to " + wrong + ",");
+}
+
+CAF_TEST(a missing page in a comment or an error text is found) {
+  auto with = [](const std::string& text) {
+    return check_named_pages({{"a/b.cpp", text}, {"a/near.md", "# Near\n"}, {"c/far.md", ""}});
+  };
+  expect_none(with("// See near.md#near, c/far.md and ../c/far.md.\nread(TOP \"/c/far.md\"); // *.md, $folder/x.md\n"));
+  expect_one(with("// See near.md and far.md.\n"), "a/b.cpp names the page far.md,");
+  expect_one(with("fail(\"see a/near.md#other\");\n"), "a/near.md#other");
+}
+
+CAF_TEST(a page that no link reaches is found) {
+  source_tree tree{{"README.md", "[a](a/)"}, {"a/README.md", "[b](b.md#b)"}, {"a/b.md", "[top](../README.md)"}};
+  expect_none(check_reachability(tree));
+  tree["a/c.md"] = "[itself](c.md) [b](b.md)";
+  expect_one(check_reachability(tree), "a/c.md");
+}
+
+CAF_TEST(a long page is found unless a test generates its text) {
+  auto with = [](const std::string& text) { return check_page_sizes({{"README.md", ""}, {"a.md", text}}); };
+  expect_none(with(repeat("x", 8192)));
+  expect_one(with(repeat("x", 8193)), "a.md has 8193 bytes");
+  auto table = "<!-- rows -->\n" + repeat("x", 9000) + "\n<!-- end of rows -->\n";
+  expect_none(with(table + repeat("x", 8000) + table));
+  expect_one(with(table + repeat("x", 8193) + table), "a.md");
+  expect_one(with(repeat("x", 9000) + "<!-- end of rows -->"), "a.md");
+  expect_none(check_page_sizes({{"README.md", repeat("x\n", 150)}}));
+  expect_one(check_page_sizes({{"README.md", repeat("x\n", 151)}}), "151 lines");
 }
 
 CAF_TEST(an include of a folder that must not be known is found) {

@@ -1,0 +1,179 @@
+#include "tests/project/tidy/documents.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
+#include <fstream>
+#include <regex>
+#include <set>
+#include <sstream>
+
+#include "tests/project/tidy/scan.hpp"
+
+namespace tidy {
+
+namespace {
+
+constexpr std::size_t page_bytes_max = 8192;
+constexpr std::size_t front_page_lines_max = 150;
+constexpr const char* front_page = "README.md";
+
+bool is_page(const std::string& path) {
+  return path.ends_with(".md");
+}
+
+/// Returns the lines of a page outside its blocks of code.
+std::vector<std::string> prose_of(const std::string& page) {
+  std::vector<std::string> prose;
+  auto is_code = false;
+  for (auto& line : lines_of(page))
+    if (auto first = line.find_first_not_of(' '); first != std::string::npos && line.compare(first, 3, "```") == 0)
+      is_code = !is_code;
+    else if (!is_code)
+      prose.push_back(std::move(line));
+  return prose;
+}
+
+/// Returns the anchors that GitHub gives to the headings of a page.
+std::set<std::string> anchors_of(const std::string& page) {
+  static const std::regex dropped{R"(^#+ |\]\([^)]*\)|[^\w -])"};
+  std::set<std::string> anchors;
+  for (const auto& line : prose_of(page)) {
+    if (!line.starts_with('#'))
+      continue;
+    auto name = std::regex_replace(line, dropped, "");
+    for (auto& letter : name)
+      letter = letter == ' ' ? '-' : static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    auto anchor = name;
+    for (auto repetition = 1; !anchors.insert(anchor).second; ++repetition)
+      anchor = name + "-" + std::to_string(repetition);
+  }
+  return anchors;
+}
+
+/// Returns the links of a page as they are written, without those to other sites.
+std::vector<std::string> links_of(const std::string& page) {
+  static const std::regex code{"`[^`]*`"};
+  static const std::regex link_form{R"(\]\((?!\w+:)([^)]*)\))"};
+  std::vector<std::string> links;
+  for (const auto& line : prose_of(page)) {
+    auto text = line.find("](") == std::string::npos ? std::string{} : std::regex_replace(line, code, "");
+    for (std::sregex_iterator i{text.begin(), text.end(), link_form}, end; i != end; ++i)
+      links.push_back((*i)[1].str());
+  }
+  return links;
+}
+
+struct link_target {
+  std::string path; ///< Path from the top of the project. A folder with a README.md stands for that page.
+  std::string anchor;
+};
+
+link_target target_of(const source_tree& tree, const std::string& from, const std::string& text) {
+  auto mark = text.find('#');
+  auto anchor = mark == std::string::npos ? std::string{} : text.substr(mark + 1);
+  if (mark == 0)
+    return {from, anchor};
+  auto path = (std::filesystem::path{from}.parent_path() / text.substr(0, mark)).lexically_normal();
+  auto index = (path / front_page).lexically_normal().string();
+  return {tree.contains(index) ? index : path.string(), anchor};
+}
+
+bool is_in_tree(const source_tree& tree, const link_target& target) {
+  if (auto file = tree.find(target.path); file != tree.end())
+    return target.anchor.empty() || (is_page(target.path) && anchors_of(file->second).contains(target.anchor));
+  auto folder = target.path.ends_with('/') ? target.path : target.path + "/";
+  auto first = tree.lower_bound(folder);
+  return target.anchor.empty() && first != tree.end() && first->first.starts_with(folder);
+}
+
+std::size_t written_bytes(const std::string& page) {
+  const std::string end_mark = "<!-- end of ";
+  auto count = page.size();
+  for (auto end = page.find(end_mark); end != std::string::npos; end = page.find(end_mark, end + 1)) {
+    auto name = end + end_mark.size();
+    if (auto begin = page.rfind("<!-- " + page.substr(name, page.find('>', name) - name), end);
+        begin != std::string::npos)
+      count -= end - begin;
+  }
+  return count;
+}
+
+} // namespace
+
+source_tree read_checkout(const std::string& root) {
+  source_tree tree;
+  auto add = [&](const std::filesystem::directory_entry& file) {
+    if (!file.is_regular_file())
+      return;
+    std::ostringstream text;
+    text << std::ifstream{file.path(), std::ios::binary}.rdbuf();
+    tree.emplace(file.path().lexically_relative(root).string(), text.str());
+  };
+  std::ranges::for_each(std::filesystem::directory_iterator{root}, add);
+  for (const auto* folder : project_folders)
+    std::ranges::for_each(std::filesystem::recursive_directory_iterator{std::filesystem::path{root} / folder}, add);
+  return tree;
+}
+
+complaints check_links(const source_tree& tree) {
+  complaints out;
+  for (const auto& [path, text] : tree)
+    if (is_page(path))
+      for (const auto& each : links_of(text))
+        if (!is_in_tree(tree, target_of(tree, path, each)))
+          out.push_back(path + " has a link to " + each + ", which does not exist; correct the path or the anchor");
+  return out;
+}
+
+complaints check_named_pages(const source_tree& tree) {
+  static const std::regex name_form{R"(/?([\w./$-]*\w\.md\b(#[\w-]+)?))"};
+  complaints out;
+  for (const auto& [path, text] : tree) {
+    if (is_page(path) || path == "tests/project/tidy/tidy_test.cpp") // its small trees have pages of their own
+      continue;
+    for (const auto& line : lines_of(text)) {
+      if (line.find(".md") == std::string::npos)
+        continue;
+      for (std::sregex_iterator i{line.begin(), line.end(), name_form}, end; i != end; ++i) {
+        auto name = (*i)[1].str();
+        auto has_variable = name.find('$') != std::string::npos;
+        if (!has_variable && !is_in_tree(tree, target_of(tree, path, name))
+            && !is_in_tree(tree, target_of(tree, front_page, name)))
+          out.push_back(path + " names the page " + name + ", which does not exist; correct the path or the anchor");
+      }
+    }
+  }
+  return out;
+}
+
+complaints check_reachability(const source_tree& tree) {
+  std::set<std::string> seen{front_page};
+  for (std::vector<std::string> unread{front_page}; !unread.empty();) {
+    auto page = unread.back();
+    unread.pop_back();
+    for (const auto& each : links_of(tree.at(page)))
+      if (auto next = target_of(tree, page, each).path;
+          is_page(next) && tree.contains(next) && seen.insert(next).second)
+        unread.push_back(next);
+  }
+  complaints out;
+  for (const auto& [path, text] : tree)
+    if (is_page(path) && !seen.contains(path))
+      out.push_back("no links lead from README.md to " + path + "; add the page to the index of its folder");
+  return out;
+}
+
+complaints check_page_sizes(const source_tree& tree) {
+  complaints out;
+  for (const auto& [path, text] : tree)
+    if (is_page(path) && written_bytes(text) > page_bytes_max)
+      out.push_back(path + " has " + std::to_string(written_bytes(text)) + " bytes; at most "
+                    + std::to_string(page_bytes_max) + ", so give each subject a page");
+  if (auto lines = lines_of(tree.at(front_page)).size(); lines > front_page_lines_max)
+    out.push_back("README.md has " + std::to_string(lines) + " lines; at most " + std::to_string(front_page_lines_max)
+                  + ", so move a part to another page");
+  return out;
+}
+
+} // namespace tidy

@@ -1,0 +1,24 @@
+/// Checks of the documents: their links, their sizes, and the names of pages in other files.
+#pragma once
+
+#include "tests/project/tidy/rules.hpp"
+
+namespace tidy {
+
+/// Reads the files of all kinds, because a link may lead to any file, and any file may name a page.
+source_tree read_checkout(const std::string& root);
+
+/// Each link of a page leads to a file or a folder of the project, and each `#anchor` to a heading.
+complaints check_links(const source_tree& tree);
+
+/// Each page that a comment, an error text or a script names exists, beside that file or from the top of the project.
+complaints check_named_pages(const source_tree& tree);
+
+/// Links lead from README.md to each page.
+complaints check_reachability(const source_tree& tree);
+
+/// A page has at most 8 KiB, without the text from `<!-- name -->` to `<!-- end of name -->`, which a test generates.
+/// README.md also has at most 150 lines.
+complaints check_page_sizes(const source_tree& tree);
+
+} // namespace tidy
