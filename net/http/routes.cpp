@@ -45,7 +45,7 @@ found_route find_route(const std::string& method, const std::string& path) {
       }
   if (!other.empty())
     throw bad_input(path + " needs the method " + other, 405);
-  throw bad_input("there is no " + path + "; the reference lists all paths", 404);
+  throw bad_input("there is no " + path + "; include/reference/http.md lists the paths", 404);
 }
 
 } // namespace kommander::net
