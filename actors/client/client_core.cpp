@@ -6,30 +6,6 @@ namespace kommander {
 
 namespace {
 
-/// Reaction to an answer other than success.
-enum class remedy : std::uint8_t { other_node, soon, look_at_map, wait, repeat, new_session, none };
-
-remedy remedy_for(status code) noexcept {
-  switch (code) {
-    case status::node_is_not_leader:
-    case status::leader_in_old_term:
-    case status::leader_already_elected:
-    case status::logs_from_another_leader:
-    case status::stopping:
-    case status::not_hosted:
-    case status::restore_in_progress:                // the node may wait for its admission to the cluster
-    case status::errored: return remedy::other_node; // also if the partition has failed on that node only
-    case status::transfer_in_progress: return remedy::soon;
-    case status::partition_moved:
-    case status::unknown_partition: return remedy::look_at_map;
-    case status::session_expired: return remedy::new_session;
-    case status::invalid_argument:
-    case status::payload_too_large:
-    case status::unauthorized: return remedy::none;
-    default: return outcome(code) == proposal_outcome::unknown ? remedy::repeat : remedy::wait;
-  }
-}
-
 /// A full disk usually stays full for longer than a request waits. But its refusal says nothing about an earlier attempt.
 bool is_last_word(const node_verdict& verdict, bool is_unknown) noexcept {
   return verdict.code == status::disk_full && !is_unknown;
@@ -124,9 +100,9 @@ void client_core::answered(request_number number, std::uint64_t attempt, const n
     if (queue.leader == node)
       queue.is_confirmed = true;
     succeeded(at, node);
-  } else if (auto what = remedy_for(verdict.code); what == remedy::none || is_last_word(verdict, request.is_unknown)) {
+  } else if (auto what = retry_of(verdict.code); what == retry::never || is_last_word(verdict, request.is_unknown)) {
     end(at, verdict.code, verdict.reason);
-  } else if (what == remedy::new_session) {
+  } else if (what == retry::new_session) {
     request.trouble = verdict;
     expired(at);
   } else {
@@ -369,16 +345,16 @@ void client_core::abandon(request_number number, open_request& request, const no
 }
 
 void client_core::failed(request_number number, open_request& request, node_id node, const node_verdict& verdict) {
-  auto what = remedy_for(verdict.code);
+  auto what = retry_of(verdict.code);
   request.trouble = verdict;
   auto is_leader_new = verdict.leader && !nodes_.contains(verdict.leader); // the roster has its address
   wants_map_ = wants_map_ || verdict.code == status::not_hosted || is_leader_new;
-  if (what == remedy::repeat && request.what.is_write) {
+  if (what == retry::only_with_session && request.what.is_write) {
     request.is_unknown = true;
     request.unknown_at = request.partition;
   }
   auto& queue = queues_[*request.partition];
-  if (what == remedy::look_at_map) {
+  if (what == retry::after_new_map) {
     // The write was not applied. If it kept its number, it would block its session while its key moves.
     if (request.session.client && !request.is_unknown)
       sessions_.ended(std::exchange(request.session, {}));
@@ -387,11 +363,11 @@ void client_core::failed(request_number number, open_request& request, node_id n
     wants_map_ = true;
     return;
   }
-  if (!needs_leader(request.what) || what == remedy::wait) {
+  if (!needs_leader(request.what) || what == retry::after_pause || what == retry::after_change) {
     back_off(queue);
-  } else if (what == remedy::other_node) {
+  } else if (what == retry::other_node || what == retry::see_reason) { // the partition may have failed only there
     not_leading(queue, node, verdict.leader);
-  } else if (what == remedy::repeat) {
+  } else if (what == retry::only_with_session) {
     leave(queue, node);
   } else if (queue.leader == node) { // a transfer of the leadership takes some milliseconds, and is not a failure
     forget_leader(queue, node);

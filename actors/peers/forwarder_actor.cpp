@@ -7,10 +7,10 @@
 #include <utility>
 #include <variant>
 
+#include "actors/caf/request_sender.hpp"
 #include "actors/client/client_sessions.hpp"
 #include "actors/common/times.hpp"
 #include "actors/partition/partition_actor.hpp"
-#include "actors/peers/request_sender.hpp"
 
 namespace kommander {
 
@@ -101,13 +101,12 @@ bool expects_generation(const application_request& what) {
 
 /// True for refusals of a node that does not lead, or not yet. The request has had no effect.
 bool is_misdirected(status code) {
-  return code == status::node_is_not_leader || code == status::leader_in_old_term
-         || code == status::transfer_in_progress || code == status::restore_in_progress || code == status::not_hosted
-         || code == status::stopping;
+  return retry_of(code) == retry::other_node || retry_of(code) == retry::same_node;
 }
 
+/// True if an attempt may have had an effect. After `pending`, the entry is committed, and a repetition would only wait.
 bool is_uncertain(status code) {
-  return code == status::proposal_timeout || code == status::replication_failed || code == status::storage_failed;
+  return retry_of(code) == retry::only_with_session && code != status::pending;
 }
 
 /// Returns the status of an answer. A batch with different results counts as a success, so it is not repeated.
@@ -378,8 +377,7 @@ private:
     if (!may_forward(open.what))
       return false;
     auto code = reply.answer ? code_of(*reply.answer) : reply.code; // of all entries of a batch
-    if ((code == status::partition_moved || code == status::unknown_partition) && follows_key(open)
-        && !expects_generation(open.what))
+    if (retry_of(code) == retry::after_new_map && follows_key(open) && !expects_generation(open.what))
       return true;
     if (is_misdirected(reply.code) || (is_uncertain(reply.code) && is_repeatable(open.what)))
       return true;

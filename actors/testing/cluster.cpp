@@ -431,7 +431,7 @@ void cluster::propose_surely(partition_id partition, const std::string& type, co
     auto answer = await(propose_later(leader_of(partition), partition, type, payload));
     if (answer.code == status::success)
       return;
-    if (tries == tries_max || answer.code == status::invalid_argument || answer.code == status::payload_too_large)
+    if (tries == tries_max || retry_of(answer.code) == retry::never)
       throw cluster_failure{"\"" + payload + "\" was not acknowledged in " + std::to_string(tries)
                             + " tries; the last answer was " + std::string{to_string(answer.code)} + ": "
                             + answer.reason};

@@ -36,7 +36,6 @@ exit_status exit_status_of(status code) noexcept {
   switch (code) {
     case status::success: return exit_status::done;
     case status::operation_cancelled: return exit_status::refused; // a change that was rolled back has no effect
-    case status::pending: return exit_status::outcome_unknown;
     default: return outcome(code) == proposal_outcome::unknown ? exit_status::outcome_unknown : exit_status::refused;
   }
 }

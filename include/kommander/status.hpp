@@ -54,6 +54,22 @@ enum class proposal_outcome : std::uint8_t {
   unknown,     ///< Possibly committed, now or later. Retry only entries that may be applied twice.
 };
 
+/// How a request can still succeed after a status. Only the last two values mean that its outcome is unknown.
+enum class retry : std::uint8_t {
+  never,             ///< The request has succeeded, or it is wrong.
+  same_node,         ///< Repeat it at once, at the same node.
+  after_pause,       ///< Repeat it when the load has fallen.
+  other_node,        ///< Repeat it at the leader, or at any other node.
+  after_new_map,     ///< Repeat it at the partition that owns the key in a newer map.
+  after_change,      ///< Repeat it when the state of the cluster has changed, for example after another operation.
+  see_reason,        ///< The reason tells whether the request is wrong, or the node has failed.
+  only_with_session, ///< A repetition may apply the entry twice, unless it has the same session and sequence.
+  new_session,       ///< The session is lost. A repetition in a new one may apply the entry twice.
+};
+
+/// Returns how a request that has ended with `x` can be repeated. An unknown number gives `only_with_session`.
+retry retry_of(status x) noexcept;
+
 /// Returns the outcome for the entry that `x` answers.
 proposal_outcome outcome(status x) noexcept;
 
