@@ -4,11 +4,10 @@ kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
-        common/entry_type.cpp common/setting_groups.cpp common/status.cpp common/types.cpp)
+        common/status.cpp common/types.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(caf USES common
-  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp
-         caf/turn.cpp)
+  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp)
 kommander_folder(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
@@ -56,7 +55,7 @@ kommander_folder(node USES coordinator client
   ACTORS node/requests.cpp node/node_identity.cpp)
 kommander_folder(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
-         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/hosting.cpp node/leaders.cpp
+         node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helpers.cpp node/replicas.cpp node/whereabouts.cpp
          node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_folder(offline USES node COLD
@@ -65,8 +64,8 @@ target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(keyed_state USES common
   ACTORS keyed_state/keyed_state_actor.cpp keyed_state/pair_list.cpp keyed_state/state_file.cpp)
 kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
-  ACTORS testing/cluster.cpp testing/machine_conformance.cpp testing/virtual_scheduler.cpp
-         testing/virtual_time_${kommander_caf}.cpp)
+  ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
+         caf/virtual_time_${kommander_caf}.cpp)
 
 # The mailbox of CAF 0.17 casts the head of its list to a message and back. This file instantiates that code.
 set_source_files_properties(caf/caf_v0_17.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <map>
-#include <random>
 #include <set>
 #include <utility>
 #include <variant>
 
 #include "actors/client/client_core.hpp"
 #include "actors/client/connector_actor.hpp"
+#include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
@@ -56,10 +56,6 @@ constexpr std::size_t request_bytes = 128;
 
 constexpr milliseconds timeout_max{std::chrono::hours{24}};
 
-using write_promise = caf::typed_response_promise<client_write_result>;
-using read_promise = caf::typed_response_promise<client_read_result>;
-using query_promise = caf::typed_response_promise<client_query_result>;
-
 /// Holds the client weakly. A timer of its own would keep it alive without any handle.
 roster_timer::behavior_type remind(roster_timer::pointer self, milliseconds interval, caf::weak_actor_ptr client) {
   cafx::use_library_handlers(self);
@@ -73,27 +69,25 @@ roster_timer::behavior_type remind(roster_timer::pointer self, milliseconds inte
   };
 }
 
-struct open_write {
-  client_write what;
+template <class Request, class Result>
+struct open_call {
+  Request what;
   std::uint32_t key_hash = 0;
-  write_promise promise;
-  propose_result last; ///< Last answer of a node.
-  bool was_sent = false;
+  caf::typed_response_promise<Result> promise;
+  decltype(Result::result) last{}; ///< Last answer of a node.
+  bool was_sent = false;           ///< True if a write may have had an effect.
 };
 
-struct open_read {
-  read_policy policy = read_policy::leader;
-  std::uint32_t key_hash = 0;
-  read_promise promise;
-  read_result last; ///< Last answer of a node.
-};
+template <class Request, class Result>
+using open_calls = std::map<request_number, open_call<Request, Result>>;
 
-struct asked_query {
-  client_query what;
-  std::uint32_t key_hash = 0;
-  query_promise promise;
-  query_result last; ///< Last answer of a node.
-};
+template <class Result>
+Result refused_call(status code, std::string reason) {
+  Result refusal;
+  refusal.result.code = code;
+  refusal.result.reason = std::move(reason);
+  return refusal;
+}
 
 struct known_node {
   connector_actor connector; ///< Invalid for nodes in this process.
@@ -169,8 +163,13 @@ public:
     go_on();
     return {
       [this](client_write& x) { return on_write(x); },
-      [this](const client_read& x) { return on_read(x); },
-      [this](client_query& x) { return on_query(x); },
+      [this](client_read& x) {
+        return take(reads_, x, {route_key(x.key), request_bytes, false, x.policy}, 0);
+      },
+      [this](client_query& x) {
+        auto bytes = request_bytes + x.payload.size();
+        return take(queries_, x, {route_key(x.key), bytes, false, x.policy}, bytes);
+      },
       [this](const get_partition_map&) { return core_.map() ? *core_.map() : partition_map{}; },
       [this](const client_node& x) { on_node(x); },
       [this](const client_tick&) {
@@ -187,21 +186,12 @@ public:
     for (const auto& order : core_.closings())
       caf::anon_send(nodes_.at(order.node).handle,
                      close_session(order.partition, order.session.client, order.session.sequence));
-    for (auto& [number, write] : writes_)
-      write.promise.deliver(
-        write.was_sent
-          ? refusal(status::replication_failed, "the client has ended, so it is unknown whether the write was applied")
-          : refusal(status::stopping, "the client has ended"));
-    for (auto& [number, read] : reads_)
-      read.promise.deliver(client_read_result{{}, {}, {status::stopping, {}, {}, "the client has ended"}});
-    for (auto& [number, question] : queries_)
-      question.promise.deliver(client_query_result{{}, refused_query(status::stopping, "the client has ended")});
+    end_all(writes_);
+    end_all(reads_);
+    end_all(queries_);
     for (auto& [id, node] : nodes_)
       caf::anon_send_exit(node.connector, caf::exit_reason::user_shutdown);
     caf::anon_send_exit(timer_, caf::exit_reason::user_shutdown);
-    writes_.clear();
-    reads_.clear();
-    queries_.clear();
     nodes_.clear();
   }
 
@@ -314,68 +304,39 @@ private:
     auto bytes = request_bytes + write.key.size() + write.type.size();
     for (const auto& payload : write.payloads)
       bytes += payload.size();
-    if (auto problem = size_problem(bytes + write.payloads.size() * sizeof(std::uint64_t)); !problem.empty())
-      return refusal(status::payload_too_large, std::move(problem));
-    auto key_hash = route_key(write.key);
-    auto number = add({.key_hash = key_hash, .bytes = bytes}, write.timeout);
-    if (!number)
-      return refusal(status::proposal_queue_full, crowd_problem());
-    auto promise = make_response_promise<write_promise>();
-    writes_.emplace(number, open_write{std::move(write), key_hash, promise, {}, false});
-    go_on();
-    return promise;
+    return take(writes_, write, {route_key(write.key), bytes}, bytes + write.payloads.size() * sizeof(std::uint64_t));
   }
 
-  caf::result<client_read_result> on_read(const client_read& read) {
-    auto key_hash = route_key(read.key);
-    auto number =
-      add({.key_hash = key_hash, .bytes = request_bytes, .is_write = false, .policy = read.policy}, read.timeout);
-    if (!number)
-      return client_read_result{{}, {}, {status::proposal_queue_full, {}, {}, crowd_problem()}};
-    auto promise = make_response_promise<read_promise>();
-    reads_.emplace(number, open_read{read.policy, key_hash, promise, {}});
-    go_on();
-    return promise;
-  }
-
-  caf::result<client_query_result> on_query(client_query& question) {
-    auto key_hash = route_key(question.key);
-    client_request wanted{key_hash, request_bytes + question.payload.size(), false, question.policy};
-    if (auto problem = size_problem(wanted.bytes); !problem.empty())
-      return client_query_result{{}, refused_query(status::payload_too_large, std::move(problem))};
-    auto number = add(wanted, question.timeout);
-    if (!number)
-      return client_query_result{{}, refused_query(status::proposal_queue_full, crowd_problem())};
-    auto promise = make_response_promise<query_promise>();
-    queries_.emplace(number, asked_query{std::move(question), key_hash, promise, {}});
-    go_on();
-    return promise;
-  }
-
-  [[nodiscard]] std::string crowd_problem() const {
-    return "too many requests of this client are open; wait for answers (open_requests_max is "
-           + std::to_string(config_.open_requests_max) + ", open_bytes_max is " + std::to_string(config_.open_bytes_max)
-           + ")";
-  }
-
-  [[nodiscard]] std::string size_problem(std::size_t bytes) const {
+  /// `message_bytes` is the size that counts for `request_bytes_max`.
+  template <class Request, class Result>
+  caf::result<Result> take(open_calls<Request, Result>& open, Request& what, const client_request& wanted,
+                           std::size_t message_bytes) {
     auto is_remote = [](const auto& each) { return each.second.address.port != 0; };
-    if (bytes <= config_.request_bytes_max || std::ranges::none_of(nodes_, is_remote))
-      return {};
-    return "the request has about " + std::to_string(bytes) + " bytes, but request_bytes_max is "
-           + std::to_string(config_.request_bytes_max) + ": divide it";
-  }
-
-  static query_result refused_query(status code, std::string reason) {
-    query_result result;
-    result.code = code;
-    result.reason = std::move(reason);
-    return result;
-  }
-
-  request_number add(const client_request& added, milliseconds timeout) {
+    if (message_bytes > config_.request_bytes_max && std::ranges::any_of(nodes_, is_remote))
+      return refused_call<Result>(status::payload_too_large, "the request has about " + std::to_string(message_bytes)
+                                                               + " bytes, but request_bytes_max is "
+                                                               + std::to_string(config_.request_bytes_max)
+                                                               + ": divide it");
     core_.tick(now());
-    return core_.add(added, now() + duration{std::clamp(timeout, milliseconds{0}, timeout_max)});
+    auto number = core_.add(wanted, now() + duration{std::clamp(what.timeout, milliseconds{0}, timeout_max)});
+    if (!number)
+      return refused_call<Result>(status::proposal_queue_full,
+                                  "too many requests of this client are open; wait for answers (open_requests_max is "
+                                    + std::to_string(config_.open_requests_max) + ", open_bytes_max is "
+                                    + std::to_string(config_.open_bytes_max) + ")");
+    auto promise = make_response_promise<caf::typed_response_promise<Result>>();
+    open.emplace(number, open_call<Request, Result>{std::move(what), wanted.key_hash, promise});
+    go_on();
+    return promise;
+  }
+
+  template <class Request, class Result>
+  void end_all(open_calls<Request, Result>& open) {
+    for (auto& [number, each] : std::exchange(open, {}))
+      each.promise.deliver(
+        each.was_sent ? refused_call<Result>(status::replication_failed,
+                                             "the client has ended, so it is unknown whether the write was applied")
+                      : refused_call<Result>(status::stopping, "the client has ended"));
   }
 
   // -- outputs of the core ------------------------------------------------------------------------------------------
@@ -401,7 +362,7 @@ private:
       message.sequence = order.session.sequence;
       ask(order, std::move(message), writes_);
     } else if (auto read = reads_.find(order.request); read != reads_.end()) {
-      read_barrier message{order.partition, read->second.policy};
+      read_barrier message{order.partition, read->second.what.policy};
       message.key_hash = read->second.key_hash;
       message.forward = order.forwards;
       ask(order, message, reads_);
@@ -420,7 +381,7 @@ private:
       .then(
         [=, this, &open](decltype(Open::last)& answer) {
           node_verdict verdict{answer.code, answer.leader.id, answer.reason};
-          if constexpr (std::is_same_v<Open, open_write>)
+          if constexpr (std::is_same_v<Message, propose>)
             verdict.first_sequence = answer.first_sequence;
           if (auto found = open.find(order.request); found != open.end())
             found->second.last = std::move(answer);
@@ -493,10 +454,6 @@ private:
             [=](const caf::error&) { answered(nullptr); });
   }
 
-  static client_write_result refusal(status code, std::string reason) {
-    return {{}, {code, {}, {}, {}, std::move(reason)}, 0};
-  }
-
   void deliver(client_end& end) {
     if (end.code == status::proposal_timeout || end.code == status::node_is_not_leader
         || (end.code == status::errored && end.attempts == 0))
@@ -516,7 +473,7 @@ private:
     } else if (auto asked = queries_.extract(end.request); !asked.empty()) {
       auto& last = asked.mapped().last;
       if (end.code != status::success)
-        last = refused_query(end.code, std::move(end.reason));
+        last = refused_call<client_query_result>(end.code, std::move(end.reason)).result;
       asked.mapped().promise.deliver(client_query_result{end.partition, std::move(last)});
     }
   }
@@ -529,9 +486,9 @@ private:
   std::shared_ptr<spdlog::logger> log_;
   client_core core_;
   std::map<node_id, known_node> nodes_;
-  std::map<request_number, open_write> writes_;
-  std::map<request_number, open_read> reads_;
-  std::map<request_number, asked_query> queries_;
+  open_calls<client_write, client_write_result> writes_;
+  open_calls<client_read, client_read_result> reads_;
+  open_calls<client_query, client_query_result> queries_;
   roster_timer timer_;            ///< Null while no node is connected.
   roster_version roster_version_; ///< Newest known one.
   node_id roster_node_;           ///< Node that was last asked for the roster.
@@ -563,10 +520,8 @@ result<done> check(const client_config& config) {
 result<client_actor> spawn_client(caf::actor_system& system, client_config config) {
   if (auto valid = check(config); !valid)
     return valid.error();
-  if (config.seed == 0) {
-    std::random_device random;
-    config.seed = (std::uint64_t{random()} << 32) | random();
-  }
+  if (config.seed == 0)
+    config.seed = draw_entropy();
   return client_actor{system.spawn<client_impl>(std::move(config))};
 }
 

@@ -75,17 +75,9 @@ void client_sessions::retire(client_id id) {
     sessions_.erase(found);
 }
 
-/// SplitMix64 (Steele, Lea and Flood, "Fast Splittable Pseudorandom Number Generators", 2014), which repeats no number.
 client_id client_sessions::next_id() {
-  std::uint64_t id = 0;
-  do {
-    random_ += 0x9e3779b97f4a7c15;
-    id = random_;
-    id = (id ^ (id >> 30)) * 0xbf58476d1ce4e5b9;
-    id = (id ^ (id >> 27)) * 0x94d049bb133111eb;
-    id ^= id >> 31;
-  } while (id == 0);
-  return client_id{id};
+  auto id = random_.next();
+  return client_id{id != 0 ? id : random_.next()};
 }
 
 } // namespace kommander

@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 
+#include "actors/common/seeded_random.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -69,7 +70,7 @@ private:
   void retire(client_id id);
 
   client_sessions_options options_;
-  std::uint64_t random_;
+  seeded_random random_;
   std::map<client_id, session> sessions_;
   std::map<partition_id, client_id> current_;         ///< Session for new writes.
   std::map<partition_id, std::uint64_t> corrections_; ///< Addend for the clock, modulo 2^64.

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "actors/coordinator/members/join_tracker.hpp"
-#include "actors/node/indexed_map.hpp"
 #include "actors/partition/leadership.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -68,6 +67,11 @@ public:
 
   /// Returns the last report of `partition`; null if the partition is unknown.
   [[nodiscard]] const leadership* find(partition_id partition) const noexcept;
+
+  [[nodiscard]] bool leads(partition_id partition) const noexcept {
+    const auto* known = find(partition);
+    return known != nullptr && known->leader == self_;
+  }
 
   /// Returns the time for which this node has led `partition`; unset if the node does not lead it or is not ready.
   [[nodiscard]] std::optional<duration> led_for(partition_id partition, time_point now) const noexcept;
@@ -150,7 +154,7 @@ private:
   std::optional<wait_answer> judge_all(const waiter& waiting) const;
 
   node_id self_;
-  indexed_map<slot> slots_;
+  std::map<partition_id, slot> slots_;
   std::map<partition_id, std::string> failures_;
   std::map<waiter_id, waiter> waiters_;
   std::set<std::pair<time_point, waiter_id>> by_time_;        ///< All waiters, by `due`.

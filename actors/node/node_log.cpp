@@ -1,10 +1,10 @@
 #include "actors/node/node_log.hpp"
 
 #include <charconv>
-#include <random>
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/coordinator/founding/founding_actor.hpp"
 #include "actors/replicated/replicated_state.hpp"
@@ -24,14 +24,6 @@ failure unusable(partition_id partition, const std::string& reason) {
 
 std::string audit_key(std::uint32_t number) {
   return "recovery_" + std::to_string(number);
-}
-
-std::uint64_t random_number() {
-  std::random_device random;
-  std::uint64_t number = 0;
-  while (number == 0)
-    number = (std::uint64_t{random()} << 32) | random();
-  return number;
 }
 
 failure unreadable_value(const std::string& value) {
@@ -122,7 +114,7 @@ result<node_id> bind_node(wal& log, node_id number, std::optional<std::uint32_t>
   if (!stored)
     return stored.error();
   if (stored->empty()) {
-    std::uint64_t disk = disk_number ? *disk_number : random_number() >> 32 | 1;
+    std::uint64_t disk = disk_number ? *disk_number : draw_entropy() >> 32 | 1;
     node_id id{disk << 32 | number.value()};
     if (auto named = log.set_metadata(node_name_key, nodes.known_name(number)); !named)
       return named.error();
@@ -199,7 +191,7 @@ result<start_history> count_start(wal& log) {
       return unreadable_value("the log's list of starts");
   }
   ++starts.number;
-  starts.values.insert(starts.values.begin(), random_number());
+  starts.values.insert(starts.values.begin(), draw_entropy());
   starts.values.resize(std::min(starts.values.size(), values_max));
   starts.renewals.insert(starts.renewals.begin(), 0);
   starts.renewals.resize(starts.values.size());

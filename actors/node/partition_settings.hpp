@@ -7,7 +7,6 @@
 
 #include <caf/fwd.hpp>
 
-#include "actors/raft/raft_core.hpp"
 #include "kommander/config.hpp"
 
 namespace kommander {
@@ -17,9 +16,6 @@ std::chrono::milliseconds tick_interval(const raft_config& config);
 
 /// Returns a different seed for each node and partition, so that their election timeouts differ.
 std::uint64_t mixed_seed(std::uint64_t seed, node_id node, partition_id partition);
-
-raft_core_options core_options(const raft_config& config, partition_id partition, node_id self,
-                               const group_configuration& group);
 
 /// Returns the first error in the settings of CAF's configuration, see setup.cpp. Empty: none.
 std::string refused_setting(const caf::actor_system_config& config);

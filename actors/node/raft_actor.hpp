@@ -43,25 +43,29 @@ using node_actor =
                        extend_with<founding_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
                  void(node_tick)>;
 
-/// Parts of a node, with an open and checked log and an open port.
-struct node_parts {
+/// What all parts of a node may read.
+struct node_basics {
   raft_config config;
   node_info self;                       ///< This node with its actual port.
   std::vector<node_info> first_members; ///< First members of the cluster; empty if this node is not one of them.
   std::vector<node_info> founding;      ///< All first members of a cluster that does not exist yet; otherwise empty.
-  std::shared_ptr<node_identity> identity;
-  std::uint8_t format = 1;                    ///< Newest format in the log.
+  std::vector<node_info> contacts;      ///< Configured members without this node and without their disks.
   std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
-  std::vector<node_info> contacts;            ///< Configured members without this node and without their disks.
-  std::vector<event_listener> listeners;
-  discovery_ptr finder;   ///< Sends `contacts_found`; stopped by the node. May be null.
-  std::uint64_t seed = 1; ///< Seed of the election timeouts.
-  std::shared_ptr<wal> log;
+  std::uint64_t seed = 1;                     ///< Seed of the election timeouts.
+  std::shared_ptr<node_identity> identity;
   std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();
+  std::shared_ptr<partition_routes> routes = std::make_shared<partition_routes>();
+  std::shared_ptr<node_directory> links = std::make_shared<node_directory>();
+};
+
+/// A node before its start, with an open and checked log and an open port. One part takes each of these fields.
+struct node_parts : node_basics {
+  std::uint8_t format = 1; ///< Newest format in the log.
+  std::vector<event_listener> listeners;
+  discovery_ptr finder; ///< Sends `contacts_found`; stopped by the node. May be null.
+  std::shared_ptr<wal> log;
   std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
   transport_ptr net;                                     ///< Running transport.
-  std::shared_ptr<partition_routes> routes;              ///< Routes for the transport, empty at first.
-  std::shared_ptr<node_directory> links;                 ///< Empty at first.
   hosted_record hosted;                                  ///< Record from the log.
   std::map<partition_id, recovered_partition> recovered; ///< Partition 0 and the recorded partitions to start.
   std::map<partition_id, machine_handle> machines;       ///< State machines of these partitions.

@@ -13,7 +13,6 @@
 #include "actors/common/log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "kommander/detail/network_setup.hpp"
-#include "kommander/detail/setting_groups.hpp"
 #include "kommander/raft.hpp"
 
 namespace kommander {
@@ -130,10 +129,10 @@ bool assign(T& to, const setting_limits& limits, const caf::config_value& from) 
 ///
 /// CAF 0.17 ignores a value in a file if its type is wrong, and a name without an option. Therefore the options accept
 /// all values here, and the group stores the first error. It checks the names when the actor system starts.
-struct setting_group final : cafx::start_hook {
+struct option_group final : cafx::start_hook {
   /// Target of an option.
   struct target {
-    setting_group& group;
+    option_group& group;
     const setting_info& setting;
     std::string name;
     setting_pointer member;
@@ -158,14 +157,14 @@ struct setting_group final : cafx::start_hook {
   cafx::option block;
   std::string help; ///< Text before CAF's own help.
 
-  setting_group(caf::actor_system_config& owner, raft_config* settings)
+  option_group(caf::actor_system_config& owner, raft_config* settings)
     : config{owner},
       options{option_access::of(owner)},
       raft{settings} {
     if (raft == nullptr)
       return;
     for (const auto& setting : all_settings()) {
-      auto& to = targets.emplace_back(target{*this, setting, detail::option_name(setting), setting.member(*raft), {}});
+      auto& to = targets.emplace_back(target{*this, setting, setting.option(), setting.member(*raft), {}});
       to.option = {setting.accepted(), std::bind_front(store, std::ref(to)), std::bind_front(parse, std::ref(to))};
       to.alias = {"value", to.option.store, to.option.parse};
       if (auto alias = replaced(to.name, '-', '_'); alias != to.name)
@@ -173,7 +172,7 @@ struct setting_group final : cafx::start_hook {
       options.add(cafx::make_option(group_name, to.name, std::string{setting.text}, to.option));
     }
     if (cafx::major_version == 0) {
-      block = {"block", std::bind_front(&setting_group::store_block, this),
+      block = {"block", std::bind_front(&option_group::store_block, this),
                [](const std::string&) { return std::nullopt; }};
       options.add(cafx::make_option("global", group_name, "settings of the node, in a configuration file", block));
     }
@@ -230,7 +229,7 @@ struct setting_group final : cafx::start_hook {
   void init(caf::actor_system& system) override;
 };
 
-void setting_group::check_name(const std::string& name, const caf::config_value& value) {
+void option_group::check_name(const std::string& name, const caf::config_value& value) {
   if (const auto* known = find(name); known != nullptr && !known->was_given)
     refuse(given_value(name, value) + ", but CAF only reads it in the block " + group_name + " { … } of the file");
   if (options.qualified_name_lookup(group_name, name) != nullptr) // also an option of the application
@@ -247,7 +246,7 @@ void setting_group::check_name(const std::string& name, const caf::config_value&
          + ". --long-help lists all settings");
 }
 
-void setting_group::check_file(const std::string& path) {
+void option_group::check_file(const std::string& path) {
   auto subject = "the configuration file " + path;
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored))
@@ -267,7 +266,7 @@ void setting_group::check_file(const std::string& path) {
         refuse(subject + " has " + first->second + " and " + name + ", which are the same setting: remove one of them");
 }
 
-void setting_group::init(caf::actor_system&) {
+void option_group::init(caf::actor_system&) {
   check_file(file_of(config));
   for (const auto& [name, value] : caf::content(config)) {
     const auto* group = caf::get_if<caf::settings>(&value);
@@ -292,10 +291,16 @@ void setting_group::init(caf::actor_system&) {
     config.content[refusal_key] = caf::config_value{refused};
 }
 
-/// Makes --help show the names of all settings before CAF's own text, which only has options without a group.
-void setting_group::show_names_in_help() {
-  help = "kommander options, for example --" + group_name + ".port=4000 (--long-help explains them):\n"
-         + detail::setting_names(detail::option_name) + "\n";
+/// Makes --help show the usual settings before CAF's own text, which only has options without a group.
+void option_group::show_names_in_help() {
+  help = "kommander options, for example --" + group_name + ".port=4000:\n";
+  for (const auto& group : setting_groups())
+    if (!group.is_advanced()) {
+      help.append("  ").append(group.title).append(":\n");
+      for (const auto& x : group.settings)
+        help += "    " + x.option() + ": " + x.accepted() + "\n";
+    }
+  help += "--long-help explains these and the advanced settings.\n\n";
   caf::config_option_set all;
   for (const auto& option : options)
     all.add(option.category() == "global" && option.long_name() == "help" ? cafx::make_help_option(option, help)
@@ -306,7 +311,7 @@ void setting_group::show_names_in_help() {
 void add_settings(caf::actor_system_config& config, raft_config* raft) {
   register_messages(config);
   cafx::prepare(config);
-  config.add_thread_hook<setting_group>(config, raft);
+  config.add_thread_hook<option_group>(config, raft);
   setup_network(config, raft);
 }
 

@@ -16,6 +16,7 @@
 #include "actors/common/descriptors.hpp"
 #include "kommander/detail/formats.hpp"
 #include "actors/caf/http_port.hpp"
+#include "kommander/detail/network_setup.hpp"
 #include "kommander/raft.hpp"
 
 namespace kommander {
@@ -342,6 +343,8 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
                            const state_machine_factory& machines) {
   if (auto refused = refused_setting(system.config()); !refused.empty())
     return invalid_argument(std::move(refused));
+  if (auto runs = check_scheduler_settings(system.config()); !runs)
+    return runs.error();
   if (auto valid = config.validate(); !valid)
     return valid.error();
   set_log_level(config.log_level);
@@ -351,8 +354,6 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
   node_parts node;
   node.config = config;
   node.net = std::move(parts.transport);
-  node.routes = std::make_shared<partition_routes>();
-  node.links = std::make_shared<node_directory>();
   for (const auto& member : parts.bootstrap.members)
     if (!member.name.empty())
       parts.bootstrap.names.emplace(without_disk(member.id), member.name);

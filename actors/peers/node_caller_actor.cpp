@@ -94,16 +94,16 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     return {
-      [this](control_proposal& what) { return ask<control_result>(std::move(what)); },
-      [this](range_export& what) { return ask<range_part>(std::move(what)); },
-      [this](group_request& what) { return ask<group_report>(std::move(what)); },
-      [this](contact_request& contact) { return ask<control_result>(std::move(contact.what), contact.to); },
-      [this](const handover_request& what) { return ask<control_result>(handover_request{what}); },
-      [this](const load_question& question) { return ask<load_report>(leader_load_request{}, question.of); },
-      [this](const progress_request& what) { return ask<progress_report>(progress_request{what}); },
-      [this](founding_call& call) { return ask<founding_reply>(std::move(call.what), call.peer); },
-      [this](forwarded_request& what) { return ask<forwarded_reply>(std::move(what)); },
-      [this](status_question& question) { return ask<status_report>(std::move(question.what), question.of); },
+      [this](control_proposal& what) { return ask(std::move(what)); },
+      [this](range_export& what) { return ask(std::move(what)); },
+      [this](group_request& what) { return ask(std::move(what)); },
+      [this](contact_request& contact) { return ask(std::move(contact.what), contact.to); },
+      [this](const handover_request& what) { return ask(handover_request{what}); },
+      [this](const load_question& question) { return ask(leader_load_request{}, question.of); },
+      [this](const progress_request& what) { return ask(progress_request{what}); },
+      [this](founding_call& call) { return ask(std::move(call.what), call.peer); },
+      [this](forwarded_request& what) { return ask(std::move(what)); },
+      [this](status_question& question) { return ask(std::move(question.what), question.of); },
       [this](const node_calls& calls) { on_calls(calls); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const caller_tick&) { on_tick(); },
@@ -124,7 +124,7 @@ public:
 private:
   // -- requests of this node ------------------------------------------------------------------------------------------
 
-  template <class Reply, class Request>
+  template <class Request, class Reply = reply_of<Request>>
   caf::result<Reply> ask(Request&& content, node_id contact = {}) {
     node_request what{std::forward<Request>(content)};
     auto id = table_.open(now());

@@ -69,24 +69,10 @@ struct status_question {
   status_request what;
 };
 
-// Type of the answer to each request. Only declared, for `reply_of`.
-control_result reply_to(const control_proposal&);
-control_result reply_to(const handover_request&);
-range_part reply_to(const range_export&);
-group_report reply_to(const group_request&);
-load_report reply_to(const leader_load_request&);
-progress_report reply_to(const progress_request&);
-founding_reply reply_to(const founding_request&);
-forwarded_reply reply_to(const forwarded_request&);
-status_report reply_to(const status_request&);
-
-template <class Request>
-using reply_of = decltype(reply_to(std::declval<const Request&>()));
-
-/// True if the request had no effect, and may succeed when it is repeated.
-constexpr bool is_momentary(status code) noexcept {
-  return code == status::node_is_not_leader || code == status::transfer_in_progress
-         || code == status::proposal_queue_full || code == status::restore_in_progress;
+/// True if the request had no effect, and may succeed when this node repeats it. A stopping node may be this one.
+inline bool is_momentary(status code) noexcept {
+  auto how = retry_of(code);
+  return how == retry::same_node || how == retry::after_pause || (how == retry::other_node && code != status::stopping);
 }
 
 /// A request ends with the answer of the partition's leader or of the asked node, or with one of these codes. The

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "actors/common/heard_names.hpp"
-#include "actors/common/sorted_map.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/transport.hpp"
 
@@ -36,7 +35,7 @@ struct linked_node {
 using introduction_receiver = cafx::typed<void(node_introduced)>;
 
 /// By ids without disks: a node has one link, whatever disk it uses.
-using link_table = sorted_map<node_id, linked_node>;
+using link_table = std::map<node_id, linked_node>;
 
 /// By ids without disks.
 using node_names = std::map<node_id, std::string>;

@@ -273,45 +273,19 @@ bool is_for_node(const node_request& x) noexcept {
 }
 
 node_reply refusal_of(const node_request& x, status code, node_id leader, std::string reason) {
-  auto refused = [&](auto reply) -> node_reply {
+  auto refused = [&]<class Request>(const Request&) -> node_reply {
+    reply_of<Request> reply;
     reply.code = code;
     reply.leader = leader;
     reply.reason = std::move(reason);
     return reply;
   };
-  if (std::holds_alternative<range_export>(x))
-    return refused(range_part{});
-  if (std::holds_alternative<group_request>(x))
-    return refused(group_report{});
-  if (std::holds_alternative<leader_load_request>(x))
-    return refused(load_report{});
-  if (std::holds_alternative<progress_request>(x))
-    return refused(progress_report{});
-  if (std::holds_alternative<founding_request>(x))
-    return refused(founding_reply{});
-  if (std::holds_alternative<forwarded_request>(x))
-    return refused(forwarded_reply{});
-  if (std::holds_alternative<status_request>(x))
-    return refused(status_report{});
-  return refused(control_result{});
+  return std::visit(refused, x);
 }
 
 bool answers(const node_reply& reply, const node_request& request) noexcept {
-  if (std::holds_alternative<range_export>(request))
-    return std::holds_alternative<range_part>(reply);
-  if (std::holds_alternative<group_request>(request))
-    return std::holds_alternative<group_report>(reply);
-  if (std::holds_alternative<leader_load_request>(request))
-    return std::holds_alternative<load_report>(reply);
-  if (std::holds_alternative<progress_request>(request))
-    return std::holds_alternative<progress_report>(reply);
-  if (std::holds_alternative<founding_request>(request))
-    return std::holds_alternative<founding_reply>(reply);
-  if (std::holds_alternative<forwarded_request>(request))
-    return std::holds_alternative<forwarded_reply>(reply);
-  if (std::holds_alternative<status_request>(request))
-    return std::holds_alternative<status_report>(reply);
-  return std::holds_alternative<control_result>(reply);
+  auto fits = [&]<class Request>(const Request&) { return std::holds_alternative<reply_of<Request>>(reply); };
+  return std::visit(fits, request);
 }
 
 } // namespace kommander

@@ -238,6 +238,21 @@ using node_request =
 using node_reply = std::variant<control_result, range_part, group_report, load_report, progress_report, founding_reply,
                                 forwarded_reply, status_report>;
 
+// Type of the answer to each request. Only declared, for `reply_of`.
+control_result reply_to(const control_proposal&);
+control_result reply_to(const member_request&);
+control_result reply_to(const handover_request&);
+range_part reply_to(const range_export&);
+group_report reply_to(const group_request&);
+load_report reply_to(const leader_load_request&);
+progress_report reply_to(const progress_request&);
+founding_reply reply_to(const founding_request&);
+forwarded_reply reply_to(const forwarded_request&);
+status_report reply_to(const status_request&);
+
+template <class Request>
+using reply_of = decltype(reply_to(std::declval<const Request&>()));
+
 /// Returns the partition with the leader that must receive the request. Requests about the roster, or for a node:
 /// partition 0.
 partition_id partition_of(const node_request& request) noexcept;

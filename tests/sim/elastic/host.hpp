@@ -1,5 +1,5 @@
 /// Parts of an elastic cluster's node beside its partitions: the real cores that follow the map, drive operations and
-/// track calls between nodes. The code between them follows actors/node/hosting.cpp, the coordinator actor and
+/// track calls between nodes. The code between them follows actors/node/replicas.cpp, the coordinator actor and
 /// the node caller.
 #pragma once
 
@@ -36,6 +36,7 @@ struct elastic_context {
   dose& counts;
 };
 
+/// The class has many fields, because it stands for several actors of a node.
 class elastic_host {
 public:
   elastic_host(elastic_context context, core_owner& owner, node_id self);

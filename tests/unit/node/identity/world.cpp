@@ -319,8 +319,9 @@ void world::start_core(process& self) {
   options.self = self.identity->card().node;
   options.group.voters = *parse_node_list(self.store->metadata[first_members_key]);
   options.heartbeat_interval = std::chrono::milliseconds{100};
-  options.election_timeout_min = std::chrono::milliseconds{400};
-  options.election_timeout_max = std::chrono::milliseconds{800};
+  options.start_election_timeout = std::chrono::milliseconds{400};
+  options.end_election_timeout = std::chrono::milliseconds{800};
+  options.enable_quiescence = false;
   options.proposal_timeout = std::chrono::seconds{2};
   raft_core_start begin;
   begin.recovered = *self.log->recover({});

@@ -17,7 +17,7 @@ public:
 
   /// True if the sender has ended, or its process has lost its connection.
   [[nodiscard]] bool is_gone() const {
-    return sender_ && sender_->get()->getf(caf::abstract_actor::is_terminated_flag);
+    return sender_ && cafx::has_ended(sender_);
   }
 
 private:

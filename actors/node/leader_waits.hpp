@@ -1,0 +1,151 @@
+/// The callers that wait for a leader, or for the join of this node. `leadership_core` decides when a wait ends.
+#pragma once
+
+#include "actors/caf/request_sender.hpp"
+#include "actors/node/whereabouts.hpp"
+
+namespace kommander {
+
+class leader_waits {
+public:
+  /// `member` is null until the cluster exists.
+  leader_waits(const node_context& node, leadership_core& leaders, const whereabouts& places,
+               const member_actor& member)
+    : node_{node},
+      leadership_{leaders},
+      places_{places},
+      member_{member} {}
+
+  caf::result<leader_result> on_wait_for_leader(const wait_for_leader& query) {
+    if (!node_.runs())
+      return stopping<leader_result>();
+    request_sender caller{node_.actor->current_sender()};
+    auto promise = node_.promise<leader_result>();
+    auto id = add_wait(promise, std::move(caller));
+    leadership_.wait(id, query.partition, bounded(query.stable_for), node_.now() + bounded(query.timeout));
+    answer_waits();
+    if (waits_.size() > waiting_requests_max) { // a request that need not wait has its answer
+      leadership_.cancel(id);
+      deliver({{id, status::proposal_queue_full, {}, {}, too_many_waits()}});
+    }
+    return promise;
+  }
+
+  caf::result<operation_result> on_join() {
+    if (!node_.runs())
+      return stopping<operation_result>();
+    if (waits_.size() + joining_callers_.size() >= waiting_requests_max)
+      return operation_result{status::proposal_queue_full, too_many_waits()};
+    auto promise = node_.promise<operation_result>();
+    if (member_)
+      await_voter_role(promise);
+    else
+      joining_callers_.emplace_back(node_.now() + node_.config.join_timeout, promise);
+    return promise;
+  }
+
+  void on_cluster_found() {
+    for (auto& [deadline, promise] : std::exchange(joining_callers_, {}))
+      await_voter_role(std::move(promise));
+  }
+
+  void tell_votes() {
+    if (auto news = member_ ? leadership_.take_vote_news() : std::nullopt)
+      node_.send(member_, *news);
+  }
+
+  /// Call it after each change of `leadership_core`.
+  void answer_waits() {
+    tell_votes();
+    deliver(leadership_.take_answers(node_.now()));
+  }
+
+  void refuse_late_joins() {
+    std::erase_if(joining_callers_, [t = node_.now()](auto& caller) {
+      if (t < caller.first)
+        return false;
+      caller.second.deliver(operation_result{
+        status::proposal_timeout, "the cluster does not exist yet. It begins when all its first members run: "
+                                  "start the missing ones, which the log of this node names"});
+      return true;
+    });
+  }
+
+  void end_orphaned_waits() {
+    std::erase_if(waits_, [this](const auto& each) {
+      auto is_gone = each.second.sender.is_gone();
+      if (is_gone)
+        leadership_.cancel(each.first);
+      return is_gone;
+    });
+  }
+
+  void end_all(const std::string& reason) {
+    deliver(leadership_.end_all(status::stopping, reason));
+    for (auto& [deadline, promise] : std::exchange(joining_callers_, {}))
+      promise.deliver(operation_result{status::stopping, reason});
+  }
+
+private:
+  using leader_promise = caf::typed_response_promise<leader_result>;
+  using wait_promise = std::variant<leader_promise, operation_promise>;
+
+  struct open_wait {
+    wait_promise promise;
+    request_sender sender;
+  };
+
+  static std::string too_many_waits() {
+    return std::to_string(waiting_requests_max)
+           + " requests wait for leaders on this node, the maximum; repeat it later";
+  }
+
+  void await_voter_role(operation_promise promise) {
+    node_.actor->request(member_, caf::infinite, await_voter{node_.config.join_timeout})
+      .then(
+        [=, this](const membership_result& answer) mutable {
+          if (answer.code != status::success) {
+            promise.deliver(operation_result{answer.code, answer.reason});
+          } else {
+            leadership_.wait_for_all(add_wait(promise), node_.now() + node_.config.join_timeout,
+                                     node_.config.join_timeout);
+            answer_waits();
+          }
+        },
+        [=](const caf::error&) mutable { promise.deliver(stopping<operation_result>()); });
+  }
+
+  waiter_id add_wait(wait_promise promise, request_sender caller = {}) {
+    auto id = ++last_wait_;
+    waits_.emplace(id, open_wait{std::move(promise), std::move(caller)});
+    return id;
+  }
+
+  void deliver(const std::vector<wait_answer>& answers) {
+    for (const auto& answer : answers) {
+      auto found = waits_.extract(answer.id);
+      if (found.empty())
+        continue;
+      auto* promise = std::get_if<leader_promise>(&found.mapped().promise);
+      if (promise != nullptr && answer.code == status::unknown_partition)
+        promise->deliver(places_.leader_of(answer.absent));
+      else if (promise != nullptr)
+        promise->deliver(leader_result{answer.code, node_.links->describe(answer.leader), answer.term,
+                                       answer.code == status::proposal_timeout
+                                         ? answer.reason + node_.links->silent_text() + places_.awaited_text()
+                                         : answer.reason});
+      else
+        std::get<operation_promise>(found.mapped().promise).deliver(operation_result{answer.code, answer.reason});
+    }
+  }
+
+  const node_context& node_;
+  leadership_core& leadership_;
+  const whereabouts& places_;
+  const member_actor& member_;
+  std::map<waiter_id, open_wait> waits_;
+  waiter_id last_wait_;
+  std::vector<std::pair<time_point, operation_promise>> joining_callers_; ///< Until the cluster exists, or this time.
+};
+
+} // namespace kommander

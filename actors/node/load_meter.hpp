@@ -1,0 +1,48 @@
+/// The load of the partitions that this node leads, for the balancer of leaders. Gets the time as a value.
+#pragma once
+
+#include "actors/node/replicas.hpp"
+
+namespace kommander {
+
+class load_meter {
+public:
+  /// Time after a stall of the disk in which the node should not get more leaders.
+  static constexpr duration stall_counts_for = std::chrono::minutes{1};
+
+  void disk_has_stalled(time_point now) noexcept {
+    stalled_at_ = now;
+  }
+
+  load_report report(replica_table& running, const leadership_core& leaders, time_point now) {
+    measure(running, now);
+    load_report result;
+    result.code = status::success;
+    result.reluctant = stalled_at_ && now - *stalled_at_ < stall_counts_for;
+    for (const auto& [id, partition] : running) {
+      result.leaders += leaders.leads(id) ? 1 : 0;
+      if (auto led_for = id ? leaders.led_for(id, now) : std::nullopt)
+        result.led.push_back({id, static_cast<std::uint64_t>(*led_for / std::chrono::seconds{1}), partition.rate});
+    }
+    return result;
+  }
+
+private:
+  /// Measures at most once per second, so that repeated requests get the same values.
+  void measure(replica_table& running, time_point now) {
+    auto passed = measured_at_ ? now - *measured_at_ : duration{0};
+    if (measured_at_ && passed < std::chrono::seconds{1})
+      return;
+    for (auto& [id, partition] : running) {
+      auto entries = partition.proposed - std::exchange(partition.proposed_before, partition.proposed);
+      auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(passed).count();
+      partition.rate = measured_at_ ? entries * 1000 / static_cast<std::uint64_t>(milliseconds) : 0;
+    }
+    measured_at_ = now;
+  }
+
+  std::optional<time_point> measured_at_;
+  std::optional<time_point> stalled_at_; ///< Last time when the disk was too slow.
+};
+
+} // namespace kommander

@@ -1,0 +1,54 @@
+/// Collects the status and the metrics of a node from its parts, its links and its replicas.
+#pragma once
+
+#include "actors/node/helpers.hpp"
+#include "actors/node/whereabouts.hpp"
+
+namespace kommander {
+
+/// Returns the settings without the values of secrets.
+node_settings shown_settings(const raft_config& config);
+
+class status_collector {
+public:
+  /// The parts that the collector reads.
+  struct sources {
+    const log_actors& logs;
+    const member_links& members;
+    const replica_table& running;
+    const replica_shares& shares;
+    const leadership_core& leaders;
+    const whereabouts& places;
+    const helper_handles& helpers;
+  };
+
+  status_collector(const node_context& node, sources from) : node_{node}, from_{from} {}
+
+  caf::result<node_status> on_get_status(const get_status& query);
+  caf::result<status_report> on_status_request(const status_request& query);
+  caf::result<partition_status> on_get_partition_status(const get_partition_status& query);
+  caf::result<node_metrics> on_get_metrics();
+  void publish_metrics();
+
+private:
+  using status_handler = std::function<void(node_status&&)>;
+
+  result<std::shared_ptr<budget_share>> admit_status(std::size_t asked);
+  caf::result<node_status> ask_for_status(const get_status& query, std::shared_ptr<budget_share> charge);
+  std::set<partition_id> partitions_in(const std::vector<partition_id>& asked, bool brief,
+                                       std::vector<resting_replica>& resting) const;
+  void describe_node(const std::vector<partition_id>& partitions, bool brief, status_handler next);
+  void add_stalled_work(node_status found, status_handler next);
+  void ask_links(std::function<void(std::vector<link_status>&&)> next);
+  void collect_status(const std::set<partition_id>& wanted, status_handler next);
+  node_status own_status();
+  partition_status absent_status(partition_id id, const std::string& reason) const;
+
+  const node_context& node_;
+  sources from_;
+  /// Budget for open requests for the status, and for the partitions that they describe.
+  std::shared_ptr<node_budget> describing_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
+  time_point metrics_due_{}; ///< Time of the next copy of the metrics to CAF's registry.
+};
+
+} // namespace kommander
