@@ -1,4 +1,4 @@
-// Backups of a running cluster, their check, and the first log of a new cluster. examples/server/README.md has the steps.
+// Backups of a running cluster, their check, and the first log of a new cluster: see examples/server/handbook/backup.md.
 #include "commands.hpp"
 #include "folder_owner.hpp"
 #include "output.hpp"

@@ -1,5 +1,5 @@
 // Work on the log of a stopped node: its copy, and the recovery of a cluster that has lost a majority of its voters for
-// good. wal/README.md has the steps.
+// good. examples/server/handbook/lost-majority.md has the steps.
 #include "commands.hpp"
 #include "folder_owner.hpp"
 #include "output.hpp"

@@ -135,12 +135,13 @@ complaints check_named_pages(const source_tree& tree) {
     for (const auto& line : lines_of(text)) {
       if (line.find(".md") == std::string::npos)
         continue;
+      std::vector<std::string> neighbours{path, front_page};
       for (std::sregex_iterator i{line.begin(), line.end(), name_form}, end; i != end; ++i) {
         auto name = (*i)[1].str();
-        auto has_variable = name.find('$') != std::string::npos;
-        if (!has_variable && !is_in_tree(tree, target_of(tree, path, name))
-            && !is_in_tree(tree, target_of(tree, front_page, name)))
+        auto is_beside = [&](const std::string& file) { return is_in_tree(tree, target_of(tree, file, name)); };
+        if (name.find('$') == std::string::npos && std::ranges::none_of(neighbours, is_beside))
           out.push_back(path + " names the page " + name + ", which does not exist; correct the path or the anchor");
+        neighbours.push_back(name);
       }
     }
   }

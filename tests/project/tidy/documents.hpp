@@ -11,7 +11,8 @@ source_tree read_checkout(const std::string& root);
 /// Each link of a page leads to a file or a folder of the project, and each `#anchor` to a heading.
 complaints check_links(const source_tree& tree);
 
-/// Each page that a comment, an error text or a script names exists, beside that file or from the top of the project.
+/// Each page that a comment, an error text or a script names exists. Its path begins at that file, at the top of the
+/// project, or at an earlier page in the same line. Paths with a variable are not checked.
 complaints check_named_pages(const source_tree& tree);
 
 /// Links lead from README.md to each page.

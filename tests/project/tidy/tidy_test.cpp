@@ -3,6 +3,8 @@
 #include "tests/project/tidy/limits.hpp"
 #include "tests/project/tidy/rules.hpp"
 #include "tests/project/tidy/scan.hpp"
+#include "tests/support/shell.hpp"
+#include "tests/support/skip.hpp"
 
 #define CAF_SUITE tidy
 #include <caf/test/unit_test.hpp>
@@ -38,28 +40,20 @@ void expect_one(const complaints& found, const std::string& part) {
   CAF_CHECK(found.front().find(part) != std::string::npos);
 }
 
-/// Returns the output of `command`, including its errors.
-std::string output_of(const std::string& command) {
-  std::unique_ptr<FILE, int (*)(FILE*)> pipe{popen(("{ " + command + "; } 2>&1").c_str(), "r"), pclose};
-  std::string result;
-  std::array<char, 4096> chunk{};
-  while (pipe && fgets(chunk.data(), chunk.size(), pipe.get()) != nullptr)
-    result += chunk.data();
-  return result;
-}
+using kommander::test::run_shell;
 
 /// Other versions format some things in another way.
 bool has_clang_format() {
-  auto found = output_of("clang-format --version").find("version 14.") != std::string::npos;
+  auto found = run_shell("clang-format --version").output.find("version 14.") != std::string::npos;
   if (!found)
-    CAF_MESSAGE("clang-format 14 is not installed: nothing is compared");
+    kommander::test::skip("clang-format 14 is not installed");
   return found;
 }
 
 /// The places in `files` (relative to the project) that clang-format would change.
 std::string misformatted(const std::string& files) {
   auto format = "cd '" KOMMANDER_SOURCE_DIR "' && clang-format --dry-run " + files;
-  return output_of("{ " + format + "; } 2>&1 | grep 'error:\\|warning:'");
+  return run_shell("{ " + format + "; } 2>&1 | grep 'error:\\|warning:'").output;
 }
 
 std::string repeat(const std::string& line, std::size_t times) {
@@ -87,8 +81,8 @@ CAF_TEST(the cores know nothing of the outside world) {
   expect_none(check_purity(project()));
 }
 
-CAF_TEST(files and functions are short) {
-  expect_none(check_file_lengths(project()));
+CAF_TEST(classes are small and functions are short) {
+  expect_none(check_fields(project()));
   expect_none(check_function_lengths(project()));
 }
 
@@ -101,10 +95,11 @@ CAF_TEST(sentences name their subject) {
 }
 
 CAF_TEST(the reference has all settings) {
-  const std::string path = "include/reference/settings.md";
   if (std::getenv("KOMMANDER_UPDATE") != nullptr) {
-    auto updated = with_settings(project().at(path)); // before the file is opened, and empty
-    std::ofstream{KOMMANDER_SOURCE_DIR "/" + path} << updated;
+    for (const auto& [path, advanced] : pages_of_settings) {
+      auto updated = with_settings(project().at(path), advanced); // before the file is opened, and empty
+      std::ofstream{KOMMANDER_SOURCE_DIR "/" + path} << updated;
+    }
   } else {
     expect_none(check_settings(project()));
   }
@@ -150,16 +145,18 @@ CAF_TEST(a sentence without a subject and a missing setting are found) {
                             0),
              "a.md");
   auto tree = project();
-  auto& reference = tree.at("include/reference/settings.md");
-  reference = with_settings(reference);
+  for (const auto& [path, advanced] : pages_of_settings)
+    tree.at(path) = with_settings(tree.at(path), advanced);
   expect_none(check_settings(tree));
-  reference.replace(reference.find("| `port`"), 1, "!");
-  expect_one(check_settings(tree), "another table of settings");
-  tree = project();
-  tree.at("include/reference/settings.md") = with_settings(tree.at("include/reference/settings.md"));
-  auto& config = tree.at("include/kommander/config.hpp");
-  config.insert(config.find("  std::uint16_t port"), "  int new_setting = 0;\n");
-  expect_one(check_settings(tree), "new_setting");
+  auto with = [tree](const std::string& path, const std::string& before, const std::string& text) {
+    auto changed = tree;
+    changed.at(path).insert(tree.at(path).find(before), text);
+    return check_settings(changed);
+  };
+  expect_one(with("include/reference/settings.md", "| `port`", "!"), "another table of settings");
+  expect_one(with("include/reference/advanced-settings.md", "| `wal_readers`", "!"), "another table of settings");
+  for (const auto* member : {"  std::uint16_t port", "  bool enable_pre_vote", "  auth_mode mode"})
+    expect_one(with("include/kommander/config.hpp", member, "  int new_setting = 0;\n"), "new_setting");
 }
 
 CAF_TEST(a limit without its test or with another default is found) {
@@ -194,7 +191,8 @@ CAF_TEST(a missing page in a comment or an error text is found) {
     return check_named_pages({{"a/b.cpp", text}, {"a/near.md", "# Near\n"}, {"c/far.md", ""}});
   };
   expect_none(with("// See near.md#near, c/far.md and ../c/far.md.\nread(TOP \"/c/far.md\"); // *.md, $folder/x.md\n"));
-  expect_one(with("// See near.md and far.md.\n"), "a/b.cpp names the page far.md,");
+  expect_none(with("// See a/near.md, c/far.md and far.md.\n"));
+  expect_one(with("// See c/far.md.\n// See near.md and far.md.\n"), "a/b.cpp names the page far.md,");
   expect_one(with("fail(\"see a/near.md#other\");\n"), "a/near.md#other");
 }
 
@@ -245,9 +243,16 @@ CAF_TEST(a core that reaches a clock or CAF through another header is found) {
   expect_one(check_purity({{"actors/raft/quorum.cpp", "#include <random>\n"}}), "<random>");
 }
 
-CAF_TEST(a file that is too long is found) {
-  expect_none(check_file_lengths({{"wal/a.cpp", repeat("int x;\n", 600)}}));
-  expect_one(check_file_lengths({{"wal/a.cpp", repeat("int x;\n", 601)}}), "601 lines");
+CAF_TEST(a class with too many fields is found) {
+  auto with = [](const std::string& last) {
+    return "class a final : public b {\npublic:\n  a(int x) : x_{x}, y_{} { int local; }\n  void f() const;\n"
+           "  struct inner {\n int x;\n };\n  using name = int;\n  static constexpr int most = 1;\nprivate:\n"
+           "  std::function<void(int, int)> call_;\n  int x_{1}, y_;\n"
+           + repeat("  std::map<int, int> z_ = make(1, 2);\n", 22) + last + "};\n";
+  };
+  expect_none(check_fields({{"wal/a.cpp", with("")}}));
+  expect_one(check_fields({{"wal/a.cpp", with("  bool last_;\n")}}), "a has 26 fields");
+  expect_none(check_fields({{"wal/a.cpp", "// It has many fields, because of x.\n" + with("  bool last_;\n")}}));
 }
 
 CAF_TEST(a function that is too long is found unless it says why) {
@@ -291,6 +296,11 @@ CAF_TEST(too many public headers and a header without a word are found) {
 CAF_TEST(the spellings of a generation of CAF stay in its files) {
   expect_none(check_caf_spellings(project()));
   expect_one(check_caf_spellings({{"net/a.cpp", "#if CAF_VERSION\n"}, {"net/a_v0_17.cpp", "caf::atom"}}), "net/a.cpp");
+}
+
+CAF_TEST(the internals of CAF stay in their folders) {
+  expect_none(check_caf_internals(project()));
+  expect_one(check_caf_internals({{"wal/a.cpp", "x->enqueue(y)"}, {"actors/caf/a.cpp", "caf::detail"}}), "wal/a.cpp");
 }
 
 CAF_TEST(each local message has its own id) {
