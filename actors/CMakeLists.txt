@@ -31,11 +31,10 @@ kommander_folder(peers USES replicated
 kommander_folder(partition USES peers swim wal_scheduler
   CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
         partition/log_tail.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
-  ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/callers.cpp
-         partition/compaction.cpp partition/control.cpp partition/copies.cpp partition/delivery.cpp
-         partition/machine.cpp partition/members.cpp partition/output.cpp
-         partition/proposals.cpp partition/requests.cpp partition/quiescence.cpp partition/room.cpp
-         partition/snapshots.cpp partition/run_queue.cpp partition/send_queue.cpp)
+  ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
+         partition/copy_service.cpp partition/group_changes.cpp partition/log_compactor.cpp partition/machine_driver.cpp
+         partition/proposal_admission.cpp partition/range_mover.cpp partition/replica_reports.cpp partition/replies.cpp
+         partition/snapshot_transfer.cpp)
 kommander_folder(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
         coordinator/members/eviction.cpp coordinator/founding/founding_core.cpp coordinator/members/join_tracker.cpp coordinator/members/own_membership.cpp

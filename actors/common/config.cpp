@@ -35,32 +35,82 @@ constexpr setting_limits timespan{1, 86'400'000};    ///< 1 ms to 24 h.
 #define MEMBER(path) #path, [](raft_config& config) -> setting_pointer { return &config.path; }
 // clang-format on
 
-/// All settings in the order of `raft_config`. A setting in bytes has `bytes` in its name.
-constexpr setting_info table[] = {
+/// The settings of each group. A setting in bytes has `bytes` in its name.
+namespace rows {
+
+constexpr setting_info node[] = {
   {MEMBER(node_name), {0, 255}, "Name of the node. Empty: the name of the host."},
   {MEMBER(node_id), {0, node_number_max}, "Number of the node. 0: derived from the name."},
   {MEMBER(host), any, "Address or host name at which the node listens."},
   {MEMBER(advertised_host), any,
-   "Address or host name at which other nodes reach this one. Empty: `host`. If that is 0.0.0.0: the address in "
-   "the list of first members, or that of the network interface towards the other members."},
+   "Address or host name at which other nodes reach this one. Empty: `host`. If that is 0.0.0.0: the address in the "
+   "list of first members, or that of the network interface towards the other members."},
   {MEMBER(port), {0, 65'535}, "Raft port. 0: any free port."},
   {MEMBER(client_port), {0, 65'535}, "Port for client processes; must differ from `port`. 0: none."},
   {MEMBER(http_port),
    {0, 65'535},
    "Port for the web page, metrics, probes and requests in JSON. It must differ from the others. 0: none."},
+  {MEMBER(zone),
+   {0, zone_bytes_max},
+   "Failure domain, for example the rack. Partitions spread their replicas over zones."},
+  {MEMBER(data_dir),
+   {1, 4096},
+   "Folder of the log. Only for `spawn_raft` without `raft_parts`, as are `initial_members` and `join`."},
+  {MEMBER(log_level), {0, 0, log_levels}, "Minimum level of the log lines."},
+};
+
+constexpr setting_info cluster[] = {
   {MEMBER(cluster_id), {1, 64}, "Name of the cluster. Nodes of another cluster are refused."},
-  {MEMBER(initial_partitions), partition_count,
-   "Partitions of a new cluster besides partition 0. The first leader's value applies."},
-  {MEMBER(data_dir), {1, 4096}, "Folder of the log. Only for `spawn_raft` without `raft_parts`, as the next two."},
   {MEMBER(initial_members), any, "All first members of a new cluster: name@host:port,... Empty: only this node."},
   {MEMBER(join), any, "Members of an existing cluster that the node joins: name@host:port,..."},
+  {MEMBER(initial_partitions), partition_count,
+   "Partitions of a new cluster besides partition 0. The first leader's value applies."},
+  {MEMBER(replication_factor),
+   {0, members_max},
+   "Replicas of each partition of a new cluster. The first leader's value applies. 0: one on every member."},
+  {MEMBER(dead_member_eviction_grace),
+   {0, timespan.high},
+   "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again. 0: "
+   "never."},
+};
+
+constexpr setting_info limits[] = {
   {MEMBER(heartbeat_interval), timespan, "Time between two heartbeats of a leader. Below `start_election_timeout`."},
-  {MEMBER(check_leader_interval), timespan,
-   "Maximum time between two checks of the timers. Below `start_election_timeout`."},
   {MEMBER(start_election_timeout), timespan,
    "Minimum time without a leader before a follower campaigns. A new partition and a single node do not wait."},
   {MEMBER(end_election_timeout), timespan,
    "Maximum of the same time. Each wait is random between the two. One follower per partition stays near the minimum."},
+  {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
+  {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
+  {MEMBER(disk_reserve_bytes),
+   {},
+   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less "
+   "room, proposals get `disk_full`, while reads, compaction and administration continue. 0: no reserve."},
+};
+
+constexpr setting_info security[] = {
+  {MEMBER(security.mode), {0, 0, auth_modes}, "Authentication of nodes and clients."},
+  {MEMBER(security.allow_unauthenticated_cluster), any,
+   "True if other machines may connect to a node without authentication."},
+  {MEMBER(security.clients), {0, 0, rights}, "Rights of clients."},
+  {MEMBER(security.shared_secret_file), any,
+   "For mode `shared_secret`: file with the secret in its first line, at least 32 random bytes."},
+  {MEMBER(security.client_secret_file), any,
+   "File with the secret of clients in its first line. It opens only the client port, and is the shared secret in a "
+   "client's settings. Empty: the nodes' secret."},
+  {MEMBER(security.http_token_file), any,
+   "File with the token for requests to `http_port` in its first line, at least 16 characters. With authentication, "
+   "requests give this token or a certificate."},
+  {MEMBER(security.require_tls), any,
+   "True if connections must use TLS. Unset: with authentication, if other machines can connect."},
+  {MEMBER(security.certificate_file), any, "PEM file with the node's certificate and its chain."},
+  {MEMBER(security.private_key_file), any, "PEM file with the private key, without a password."},
+  {MEMBER(security.authorities_file), any, "PEM file with the authorities for certificates of nodes and clients."},
+};
+
+constexpr setting_info elections[] = {
+  {MEMBER(check_leader_interval), timespan,
+   "Maximum time between two checks of the timers. Below `start_election_timeout`."},
   {MEMBER(election_seed), any, "Seed of the random election timeouts. 0: from the operating system."},
   {MEMBER(enable_pre_vote), any, "True if a node asks whether it would win before it begins an election."},
   {MEMBER(enable_check_quorum), any, "True if a leader that hears no majority steps down."},
@@ -68,6 +118,9 @@ constexpr setting_info table[] = {
    "True if an idle partition stops heartbeats and timers. A request, or a suspected leader, wakes it. Requires "
    "`ping_interval` below `start_election_timeout`."},
   {MEMBER(quiesce_after), timespan, "Idle time before a partition is quiesced."},
+};
+
+constexpr setting_info members[] = {
   {MEMBER(ping_interval), timespan, "Time between two pings of the failure detector."},
   {MEMBER(ping_timeout), timespan, "Time without an answer before other nodes also ping it. Below `ping_interval`."},
   {MEMBER(indirect_ping_fanout), {1, 16}, "Number of other nodes that ping a silent node."},
@@ -78,10 +131,6 @@ constexpr setting_info table[] = {
   {MEMBER(gossip_fanout), {1, 16}, "Number of nodes in each exchange, and of nodes that receive news at once."},
   {MEMBER(learner_promotion_lag), any, "Maximum entries that a learner may lack in each partition to become a voter."},
   {MEMBER(learner_promotion_stable_window), timespan, "Time for which the learner must stay within that lag."},
-  {MEMBER(dead_member_eviction_grace),
-   {0, timespan.high},
-   "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again. "
-   "0: never."},
   {MEMBER(eviction_voters_min),
    {1, members_max},
    "Minimum voters that remain after such a removal. A dead voter stays until a new node has become a voter."},
@@ -91,26 +140,24 @@ constexpr setting_info table[] = {
   {MEMBER(trust_moved_log), any,
    "True if a moved or copied log takes part without asking the other voters. Safe only for the newest copy, when the "
    "old process has ended."},
+  {MEMBER(join_timeout), timespan,
+   "Time without progress after which `join` is answered with the reason why the node has not joined yet."},
+};
+
+constexpr setting_info balance[] = {
   {MEMBER(enable_leader_balancer), any, "True if the cluster spreads leaders over the voters."},
   {MEMBER(leader_balancer_interval), timespan, "Time without changes before a round of moves, and between two rounds."},
   {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leaders that move in a round. Two move at a time."},
   {MEMBER(leader_balancer_cooldown), timespan, "Time for which a moved leader stays."},
-  {MEMBER(zone),
-   {0, zone_bytes_max},
-   "Failure domain, for example the rack. Partitions spread their replicas over zones."},
-  {MEMBER(replication_factor),
-   {0, members_max},
-   "Replicas of each partition of a new cluster. The first leader's value applies. 0: one on every member."},
   {MEMBER(enable_replica_balancer), any, "True if the cluster spreads replicas over the voters."},
   {MEMBER(replica_balancer_interval), timespan, "Time without changes before a replica moves for balance."},
   {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions with moving replicas at a time."},
-  {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
-  {MEMBER(join_timeout), timespan,
-   "Time without progress after which `join` is answered with the reason why the node has not joined yet."},
   {MEMBER(operation_timeout), timespan,
    "Time without progress after which a split or merge is rolled back. Moving keys take no writes during the copy. The "
    "value of partition 0's leader applies, and a new leader begins again."},
-  {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
+};
+
+constexpr setting_info replication[] = {
   {MEMBER(proposal_queue_entries_max), counted,
    "Maximum uncommitted entries per partition. Further proposals get `proposal_queue_full`."},
   {MEMBER(proposal_queue_bytes_max), positive, "The same limit in bytes. At least `payload_bytes_max`."},
@@ -130,16 +177,16 @@ constexpr setting_info table[] = {
   {MEMBER(apply_bytes_max), positive, "Maximum bytes of entries in one message to the state machine."},
   {MEMBER(link_window_bytes), positive,
    "Maximum bytes in flight per peer. At least `payload_bytes_max`, `append_bytes_max` and `snapshot_chunk_bytes`."},
+  {MEMBER(slow_operation_log), timespan, "Duration after which a proposal is logged as slow, at most once in 10 s."},
+};
+
+constexpr setting_info storage[] = {
   {MEMBER(wal_writers), {1, 64}, "Number of threads that write the log. Each syncs by itself."},
   {MEMBER(wal_readers), {1, 64}, "Number of threads that read the log."},
   {MEMBER(wal_group_partitions_max), partition_count, "Maximum partitions in one group commit."},
   {MEMBER(wal_group_linger),
    {0, 1000},
    "Time for which a group commit waits for further partitions, if syncs are expensive. Below `disk_stall_timeout`."},
-  {MEMBER(wal_poll_microseconds),
-   {0, 10'000},
-   "Maximum time for which a writer waits busily for the next write. It sleeps at once while writes come less often. "
-   "Shortens commits, but can use a whole processor per writer. Use 0 with a CPU quota or shared processors."},
   {MEMBER(wal_queue_entries_max), positive,
    "Maximum entries on their way to the disk, per partition. A follower refuses more until half of the queue is free."},
   {MEMBER(wal_queue_bytes_max), positive, "The same limit in bytes."},
@@ -150,23 +197,20 @@ constexpr setting_info table[] = {
    "Duration of a write after which a leader hands over to another node. The node leads again after three writes "
    "within a quarter of this time, or ten times this time after the last slow write. An idle partition makes such "
    "writes by itself."},
-  {MEMBER(disk_reserve_bytes),
-   {},
-   "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less "
-   "room, "
-   "proposals get `disk_full`, while reads, compaction and administration continue. 0: no reserve."},
   {MEMBER(machine_stall_timeout), timespan,
    "Time without an answer for entries after which a state machine counts as hanging. A leader then hands over to a "
-   "node with a "
-   "state machine that answers, and leads again only after it has caught up."},
+   "node with a state machine that answers, and leads again only after it has caught up."},
+  {MEMBER(slow_wal_log), timespan, "Duration after which a write or a read of the log is logged as slow."},
+};
+
+constexpr setting_info compaction[] = {
   {MEMBER(compact_every_operations), any,
    "Committed entries between two compactions of a partition's log. 0: logs are never compacted."},
   {MEMBER(compact_every_bytes), positive, "Committed bytes between two compactions. The first limit reached applies."},
   {MEMBER(max_entries_per_compaction), counted, "Maximum entries that one step of a compaction removes."},
   {MEMBER(log_tail_bytes_max), any,
    "Maximum bytes of entries that a partition keeps only because a follower lacks them. A follower that lacks more "
-   "gets "
-   "a snapshot. 0: none."},
+   "gets a snapshot. 0: none."},
   {MEMBER(node_tail_bytes_max), any, "The same limit for all partitions of the node together."},
   {MEMBER(log_tail_grace), timespan,
    "Time for which a leader keeps these entries for a follower that does not answer."},
@@ -177,38 +221,38 @@ constexpr setting_info table[] = {
    "KiB."},
   {MEMBER(snapshot_bytes_per_second), any, "Maximum rate of all snapshots that a node sends. 0: unlimited."},
   {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
-  {MEMBER(security.mode), {0, 0, auth_modes}, "Authentication of nodes and clients."},
-  {MEMBER(security.allow_unauthenticated_cluster), any,
-   "True if other machines may connect to a node without authentication."},
-  {MEMBER(security.clients), {0, 0, rights}, "Rights of clients."},
-  {MEMBER(security.shared_secret), any,
-   "The secret, at least 32 random bytes. Mode `shared_secret` requires exactly one of this and the next two."},
-  {MEMBER(security.shared_secret_file), any, "File with the secret in its first line."},
-  {MEMBER(security.shared_secret_variable), any, "Name of the environment variable with the secret."},
+};
+
+constexpr setting_info secrets[] = {
+  {MEMBER(security.shared_secret), any, "The secret itself, instead of `shared_secret_file`."},
+  {MEMBER(security.shared_secret_variable), any,
+   "Name of the environment variable with the secret, instead of `shared_secret_file`."},
   {MEMBER(security.accepted_secret), any, "Second secret, valid while the first is being replaced."},
   {MEMBER(security.accepted_secret_file), any, "File with that second secret in its first line."},
-  {MEMBER(security.client_secret), any,
-   "Secret of clients, which opens only the client port. Clients set it as `shared_secret`. Empty: the nodes' secret."},
-  {MEMBER(security.client_secret_file), any, "File with the secret of clients in its first line."},
+  {MEMBER(security.client_secret), any, "The secret of clients itself, instead of `client_secret_file`."},
   {MEMBER(security.accepted_client_secret), any, "Second secret of clients, valid while the first is being replaced."},
   {MEMBER(security.accepted_client_secret_file), any, "File with that second secret of clients in its first line."},
-  {MEMBER(security.http_token), any,
-   "Token that requests to `http_port` must give, at least 16 characters. Needed with authentication, unless they give "
-   "a "
-   "certificate."},
-  {MEMBER(security.http_token_file), any, "File with this token in its first line."},
-  {MEMBER(security.require_tls), any,
-   "True if connections must use TLS. Unset: with authentication, if other machines can connect."},
-  {MEMBER(security.certificate_file), any, "PEM file with the node's certificate and its chain."},
-  {MEMBER(security.private_key_file), any, "PEM file with the private key, without a password."},
-  {MEMBER(security.authorities_file), any, "PEM file with the authorities for certificates of nodes and clients."},
+  {MEMBER(security.http_token), any, "The token itself, instead of `http_token_file`."},
   {MEMBER(security.pinned_certificates), any,
    "SHA-256 of the only accepted certificates, in hex. Replaces authorities."},
   {MEMBER(security.allow_insecure_certificate_validation), any,
    "True if any server certificate is accepted. For development; not with `mutual_tls`."},
-  {MEMBER(slow_operation_log), timespan, "Duration after which a proposal is logged as slow, at most once in 10 s."},
-  {MEMBER(slow_wal_log), timespan, "The same for writes and reads of the log."},
-  {MEMBER(log_level), {0, 0, log_levels}, "Minimum level of the log lines."},
+};
+
+} // namespace rows
+
+constexpr setting_group groups[] = {
+  {"This node", rows::node},
+  {"Cluster", rows::cluster},
+  {"Timing and limits", rows::limits},
+  {"Security", rows::security},
+  {"Advanced: elections", rows::elections},
+  {"Advanced: failure detection and members", rows::members},
+  {"Advanced: balance, splits and merges", rows::balance},
+  {"Advanced: proposals and replication", rows::replication},
+  {"Advanced: storage", rows::storage},
+  {"Advanced: compaction and snapshots", rows::compaction},
+  {"Advanced: security", rows::secrets},
 };
 
 #undef MEMBER
@@ -323,8 +367,8 @@ constexpr order orders[] = {
 };
 
 objection check_order(const raft_config& config, const order& x) {
-  auto low = describe(config, *std::ranges::find(table, x.low, &setting_info::name));
-  auto high = describe(config, *std::ranges::find(table, x.high, &setting_info::name));
+  auto low = describe(config, *std::ranges::find(all_settings(), x.low, &setting_info::name));
+  auto high = describe(config, *std::ranges::find(all_settings(), x.high, &setting_info::name));
   if (low.amount < high.amount || (x.may_be_equal && low.amount == high.amount))
     return std::nullopt;
   auto relation = std::string{x.may_be_equal ? "must not be above " : "must be below "};
@@ -412,8 +456,28 @@ objection check_other_rules(const raft_config& config) {
 
 } // namespace
 
+std::span<const setting_group> setting_groups() {
+  return groups;
+}
+
 std::span<const setting_info> all_settings() {
-  return table;
+  static const auto all = [] {
+    std::vector<setting_info> result;
+    for (const auto& group : groups)
+      result.insert(result.end(), group.settings.begin(), group.settings.end());
+    return result;
+  }();
+  return all;
+}
+
+std::string setting_info::option() const {
+  if (name == "security.mode")
+    return "auth-mode";
+  if (name == "security.clients")
+    return "client-rights";
+  std::string result{name.substr(name.find('.') + 1)};
+  std::ranges::replace(result, '_', '-');
+  return result;
 }
 
 std::string setting_info::accepted() const {
@@ -441,7 +505,7 @@ raft_config raft_config::quick() {
 result<done> raft_config::validate() const {
   if (!refused_setting.empty())
     return invalid_argument(refused_setting);
-  for (const auto& x : table)
+  for (const auto& x : all_settings())
     if (auto bad = check_limits(*this, x))
       return *std::move(bad);
   for (const auto& x : orders)

@@ -10,7 +10,7 @@
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/work_watch.hpp"
-#include "actors/peers/request_sender.hpp"
+#include "actors/caf/request_sender.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
 namespace kommander {
@@ -113,7 +113,7 @@ public:
       members_{parts_.members},
       balancer_{parts_.balancer},
       placement_{parts_.placement},
-      work_{parts_.members.self, parts_.members.promotion_lag} {}
+      work_{parts_.members.self, parts_.members.learner_promotion_lag} {}
 
   const char* name() const override {
     return "kommander.coordinator";
@@ -431,7 +431,7 @@ private:
       log_->warn(
         "{} is dead, but is not evicted: fewer than {} voters would remain (eviction_voters_min). Start it, or "
         "add another node",
-        name_of(*spared), parts_.members.voters_min);
+        name_of(*spared), parts_.members.eviction_voters_min);
   }
 
   void count_moves(const partition_map& known, const partition_map& map) const {
@@ -481,7 +481,7 @@ private:
     for (auto& each : owner.take_requests())
       std::visit(
         [&, this]<class Request>(Request& what) {
-          if constexpr (takes_answer_to<Duty, Request>)
+          if constexpr (takes_answer_to<Duty, Request> && !std::is_same_v<Request, member_request>)
             send_request(owner, topic, each, std::move(what));
         },
         each.what);

@@ -15,7 +15,7 @@ std::optional<tail_need> log_tail::choose(std::span<const tail_need> needs, cons
     auto ordinary = std::min(cost, disk_is_low ? 0 : room_for(need));
     auto beyond = cost - ordinary;
     beyond -= std::min(beyond, disk_is_low ? 0 : need.snapshot_bytes.value_or(0));
-    if (beyond > (need.snapshot_bytes ? options_.slack_bytes : 0))
+    if (beyond > (need.snapshot_bytes ? options_.compact_every_bytes : 0))
       continue;
     chosen = need;
     charge = ordinary;
@@ -28,8 +28,8 @@ std::optional<tail_need> log_tail::choose(std::span<const tail_need> needs, cons
 
 std::uint64_t log_tail::room_for(const tail_need& need) const noexcept {
   auto others = share_.budget().taken().bytes - charged_;
-  auto limit = need.is_away ? options_.node_bytes_max / 2 : options_.node_bytes_max;
-  return std::min(options_.bytes_max, limit - std::min(limit, others));
+  auto limit = need.is_away ? options_.node_tail_bytes_max / 2 : options_.node_tail_bytes_max;
+  return std::min(options_.log_tail_bytes_max, limit - std::min(limit, others));
 }
 
 } // namespace kommander

@@ -1,11 +1,11 @@
 /// Decides which entries a log keeps only for its followers, to spare them a snapshot. Pure.
 ///
 /// A tail helps a follower only if it is complete. So the log keeps all entries that a follower lacks, or none for it:
-///  - Up to `bytes_max` per partition, as far as the budget of the node has room.
+///  - Up to `log_tail_bytes_max` per partition, as far as the budget of the node has room.
 ///  - A follower that does not answer gets only half of that budget. The other half stays for those that live.
-///  - During and after a snapshot, the tail may be larger by the size of that snapshot and by `slack_bytes`. A second
-///    snapshot would cost more. The number of transfers bounds these bytes.
-///  - On a disk that is nearly full, only a snapshot keeps entries, up to `slack_bytes`.
+///  - During and after a snapshot, the tail may be larger by the size of that snapshot and by `compact_every_bytes`.
+///    A second snapshot would cost more. The number of transfers bounds these bytes.
+///  - On a disk that is nearly full, only a snapshot keeps entries, up to `compact_every_bytes`.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +15,9 @@
 
 #include "actors/common/node_budget.hpp"
 #include "actors/partition/log_sizes.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
-
-struct tail_options {
-  std::uint64_t bytes_max = 0;      ///< Maximum tail of a partition.
-  std::uint64_t node_bytes_max = 0; ///< Maximum of all tails of the node.
-  std::uint64_t slack_bytes = 0;    ///< Further bytes for a snapshot of any size.
-  duration grace{0};                ///< Silence of a follower after which it keeps no entries.
-};
 
 /// Entries that a follower needs.
 struct tail_need {
@@ -37,7 +31,7 @@ struct tail_need {
 class log_tail {
 public:
   /// `budget` counts the tails of all partitions of the node.
-  log_tail(const tail_options& options, std::shared_ptr<node_budget> budget)
+  log_tail(const compaction_settings& options, std::shared_ptr<node_budget> budget)
     : options_{options},
       share_{std::move(budget)} {}
 
@@ -53,7 +47,7 @@ public:
 private:
   [[nodiscard]] std::uint64_t room_for(const tail_need& need) const noexcept;
 
-  tail_options options_;
+  compaction_settings options_;
   budget_share share_;
   std::uint64_t charged_ = 0;
   bool holds_ = false;

@@ -6,18 +6,6 @@
 
 namespace kommander {
 
-std::int64_t jitter_source::between(std::int64_t low, std::int64_t high) noexcept {
-  // SplitMix64 (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
-  state_ += 0x9e3779b97f4a7c15ull;
-  auto z = state_;
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
-  z ^= z >> 31;
-  if (high <= low)
-    return low;
-  return low + static_cast<std::int64_t>(z % static_cast<std::uint64_t>(high - low + 1));
-}
-
 raft_core::raft_core(raft_core_options options, raft_core_start start)
   : options_{std::move(options)},
     log_{start.recovered, options_.log_cache_bytes_max},
@@ -32,11 +20,11 @@ raft_core::raft_core(raft_core_options options, raft_core_start start)
     taken_{log_.last()},
     matched_{commit_},
     read_request_{start.question_base},
-    sender_{options_.snapshots},
-    receiver_{options_.snapshots} {
+    sender_{options_},
+    receiver_{options_} {
   role_ = follower{node_id{}, now_, first_timeout()};
   reported_ = reportable();
-  disk_.leader_heard = now_ - (group().voters.empty() ? options_.election_timeout_min : duration{0});
+  disk_.leader_heard = now_ - (group().voters.empty() ? options_.start_election_timeout : duration{0});
   start_quarantine(start);
   expect(configurations_.ok(), "a configuration in the log is damaged");
 }
@@ -190,7 +178,7 @@ void raft_core::step(const transfer_input& input) {
     answer(input.id, status::errored);
     return;
   }
-  transfer_ = waiting_transfer{input.id, input.target, now_ + options_.election_timeout_max};
+  transfer_ = waiting_transfer{input.id, input.target, now_ + options_.end_election_timeout};
   if (input.target) {
     begin_transfer(*self, target);
   } else {

@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <set>
@@ -21,9 +22,8 @@
 #include <variant>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/raft/configuration.hpp"
-#include "actors/raft/jitter_source.hpp"
-#include "actors/raft/lazy_deque.hpp"
 #include "actors/raft/proposal_callers.hpp"
 #include "actors/raft/quorum.hpp"
 #include "actors/raft/raft_log.hpp"
@@ -38,31 +38,13 @@
 
 namespace kommander {
 
-/// Settings of one core. Times and limits have the meaning of the settings of `raft_config` with the same names.
-struct raft_core_options {
+/// Settings of one core. With `enable_quiescence`, the owner must step with `peer_suspected_input`.
+struct raft_core_options : protocol_settings {
   partition_id partition;
   node_id self;
   group_configuration group; ///< Initial configuration for a log without one. Empty: the node waits for its group.
-  duration heartbeat_interval = std::chrono::milliseconds{500};
-  duration election_timeout_min = std::chrono::milliseconds{2000};
-  duration election_timeout_max = std::chrono::milliseconds{4000};
-  bool pre_vote = true;
-  bool check_quorum = true;
-  bool paced = false; ///< True if an election after a pre-vote waits for `election_permit_input`.
-  duration proposal_timeout = std::chrono::milliseconds{10000};
-  std::size_t proposal_queue_entries_max = 2048;
-  std::size_t proposal_queue_bytes_max = std::size_t{16} << 20;
-  std::size_t inflight_messages_max = 64;
-  std::size_t inflight_bytes_max = std::size_t{8} << 20;
-  std::size_t append_bytes_max = std::size_t{256} << 10;
-  std::size_t log_cache_bytes_max = std::size_t{4} << 20;
-  std::size_t apply_bytes_max = std::size_t{1} << 20;
-  std::size_t wal_queue_entries_max = 8192;
-  std::size_t wal_queue_bytes_max = std::size_t{16} << 20;
+  bool paced = false;        ///< True if an election after a pre-vote waits for `election_permit_input`.
   std::size_t waiting_reads_max = 2048; ///< Maximum waiting reads; further ones are refused.
-  bool quiescence = false;              ///< True if idle groups become quiescent. Requires `peer_suspected_input`.
-  duration quiesce_after = std::chrono::milliseconds{1500};
-  snapshot_limits snapshots;
 };
 
 // -- inputs -------------------------------------------------------------------------------------------------------
@@ -71,7 +53,7 @@ struct raft_core_options {
 struct proposed_entry {
   hlc_timestamp time; ///< Ticket, common to all entries of a proposal and unique to it.
   entry_kind kind = entry_kind::command;
-  entry_type type;
+  std::string type;
   bytes payload;
   entry_origin origin = {};
 };
@@ -243,6 +225,7 @@ struct raft_core_start {
   bool awaits_machine = false; ///< True if the replica votes only after a `machine_holds_input` or a `machine_input`.
 };
 
+/// The class has many fields, because the rules of the Raft paper read and change one state together.
 class raft_core {
 public:
   raft_core(raft_core_options options, raft_core_start start);
@@ -545,7 +528,7 @@ private:
   configuration_history configurations_;
   hard_state state_;
   role_state role_;
-  jitter_source jitter_;
+  seeded_random jitter_;
   time_point now_{};
 
   log_index commit_;
@@ -560,7 +543,7 @@ private:
   log_index durable_;            ///< Last durable entry.
   log_index taken_;              ///< Last entry that the owner has taken for writing.
   ring_queue<pending_write> writes_;
-  lazy_deque<held_message> held_;
+  std::list<held_message> held_;
 
   quarantine_state quarantine_;
   replica_doubts doubts_;

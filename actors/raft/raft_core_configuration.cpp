@@ -78,9 +78,9 @@ bool raft_core::may_act_on(const raft_message& message) const {
   if (message.term == state_.current_term && (is_leader() || leader_id()))
     return false; // the leader of this term is known
   if (is_leader())
-    return !options_.check_quorum;
+    return !options_.enable_check_quorum;
   auto patience =
-    group().voters.empty() ? options_.election_timeout_min : unknown_leader_timeouts * options_.election_timeout_max;
+    group().voters.empty() ? options_.start_election_timeout : unknown_leader_timeouts * options_.end_election_timeout;
   return now_ - disk_.leader_heard >= patience;
 }
 
@@ -98,7 +98,7 @@ bool raft_core::may_campaign() const noexcept {
 time_point raft_core::last_resort() const noexcept {
   if (group().voters.empty() || log_.last() <= commit_ || is_quiesced())
     return time_point::max();
-  return disk_.leader_heard + last_resort_timeouts * options_.election_timeout_max;
+  return disk_.leader_heard + last_resort_timeouts * options_.end_election_timeout;
 }
 
 /// Returns the best successor: preferably one that answers, accepts entries and may campaign; then the longest log.
@@ -186,7 +186,7 @@ void raft_core::follow_configuration(leader& self, log_index next) {
   for (auto& [id, peer] : self.peers)
     if (is_removed(id))
       send_heartbeat(self, id, peer); // tells the removed peer that its removal is committed
-  self.peers.erase_if([&](const auto& peer) { return is_removed(peer.first); });
+  std::erase_if(self.peers, [&](const auto& peer) { return is_removed(peer.first); });
   for (auto id : wanted) {
     if (id != options_.self)
       self.peers.try_emplace(id, next, options_.inflight_messages_max, options_.inflight_bytes_max);

@@ -72,18 +72,19 @@ void raft_core::answer_stale(const raft_message& message) {
 }
 
 bool raft_core::hears_leader(bool pre_vote) const noexcept {
-  if (!options_.check_quorum && !pre_vote)
+  if (!options_.enable_check_quorum && !pre_vote)
     return false;
   if (is_leader())
-    return options_.check_quorum;
+    return options_.enable_check_quorum;
   const auto* self = std::get_if<follower>(&role_);
-  return self != nullptr && self->leader && now_ - self->last_contact < options_.election_timeout_min;
+  return self != nullptr && self->leader && now_ - self->last_contact < options_.start_election_timeout;
 }
 
 // -- roles --------------------------------------------------------------------------------------------------------
 
 duration raft_core::draw_timeout() {
-  return duration{jitter_.between(options_.election_timeout_min.count(), options_.election_timeout_max.count())};
+  duration low = options_.start_election_timeout, high = options_.end_election_timeout;
+  return duration{jitter_.between(low.count(), high.count())};
 }
 
 /// A single voter has no other leader to wait for, so it does not wait.
@@ -97,11 +98,11 @@ duration raft_core::follower_timeout() {
 duration raft_core::timeout_of(const follower& self) const noexcept {
   const auto& voters = group().voters;
   auto led_by = static_cast<std::size_t>(std::ranges::find(voters, self.leader) - voters.begin());
-  auto extra = self.election_timeout - options_.election_timeout_min;
+  auto extra = self.election_timeout - options_.start_election_timeout;
   if (led_by == voters.size() || voters.size() < 2 || extra < duration{0})
     return self.election_timeout;
   auto first = (led_by + 1 + options_.partition.value() % (voters.size() - 1)) % voters.size();
-  return options_.election_timeout_min + (voters[first] == options_.self ? extra / first_candidate_parts : extra);
+  return options_.start_election_timeout + (voters[first] == options_.self ? extra / first_candidate_parts : extra);
 }
 
 void raft_core::become_follower(raft_term term, node_id leader_of_term) {
@@ -153,7 +154,7 @@ void raft_core::become_leader() {
   self.last_heartbeat = now_;
   self.last_quorum_check = now_;
   if (is_in_maintenance(options_.self)) // two such nodes, each with another map, must not alternate
-    self.next_hand_over = now_ + options_.election_timeout_min;
+    self.next_hand_over = now_ + options_.start_election_timeout;
   self.rest.quiet_since = now_;
   follow_configuration(self, self.first_of_term);
   role_ = std::move(self);
@@ -232,7 +233,7 @@ void raft_core::campaign() {
   if (!may_campaign())
     seek_leader();
   else if (!ask_again() && !wait_for_turn())
-    options_.pre_vote ? start_pre_vote() : start_election(false);
+    options_.enable_pre_vote ? start_pre_vote() : start_election(false);
 }
 
 /// Resends the vote request in the same term if no voter has refused, so that late votes still count. A new campaign
@@ -315,7 +316,7 @@ void raft_core::on(const raft_message& message, const vote_request& request) {
     // The early candidate may lack the last entries of the lost leader. This follower then takes its place.
     auto* self = std::get_if<follower>(&role_);
     if (self != nullptr && self->leader && message.term > state_.current_term && !log_.is_up_to_date(request.last))
-      self->election_timeout = std::min(self->election_timeout, options_.election_timeout_min);
+      self->election_timeout = std::min<duration>(self->election_timeout, options_.start_election_timeout);
     return;
   }
   // One vote per term (Raft paper, section 5.2; design rule 1).
@@ -350,7 +351,7 @@ void raft_core::on(const raft_message& message, const timeout_now&) {
   if (self == nullptr || self->leader != message.from)
     return;
   if (disk_.stalled)
-    self->campaign_until = now_ + options_.election_timeout_min;
+    self->campaign_until = now_ + options_.start_election_timeout;
   campaign_as_successor();
 }
 
@@ -364,7 +365,7 @@ void raft_core::campaign_as_successor() {
 void raft_core::tick(time_point now, duration behind) {
   if (has_failed() || now < now_)
     return;
-  auto paused = now - now_ - behind > options_.election_timeout_min;
+  auto paused = now - now_ - behind > options_.start_election_timeout;
   now_ = now;
   if (behind > duration{0})
     delay_timers(behind);
@@ -408,7 +409,7 @@ void raft_core::absorb_pause() {
 void raft_core::tick_leader(leader& self) {
   if (try_quiesce(self) || transfer_if_stalled(self))
     return;
-  if (options_.check_quorum && now_ - self.last_quorum_check >= options_.election_timeout_min) {
+  if (options_.enable_check_quorum && now_ - self.last_quorum_check >= options_.start_election_timeout) {
     self.last_quorum_check = now_;
     std::vector<node_id> heard{options_.self};
     for (auto& [id, peer] : self.peers) {
@@ -440,7 +441,7 @@ time_point raft_core::role_deadline() const noexcept {
     if (!may_campaign() && !seeks_leader())
       return last_resort();
     auto next = self->last_contact + timeout_of(*self);
-    auto patience = patience_timeouts * options_.election_timeout_max;
+    auto patience = patience_timeouts * options_.end_election_timeout;
     return avoids_leadership() ? std::max(next, disk_.leader_heard + patience) : next;
   }
   if (const auto* votes = ballot_of(role_))

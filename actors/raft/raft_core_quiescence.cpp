@@ -46,7 +46,7 @@ bool raft_core::is_quiet(const leader& self) const {
 /// Called with each tick. True if the leader is quiescent and has no work.
 bool raft_core::try_quiesce(leader& self) {
   auto& rest = self.rest;
-  if (!options_.quiescence || rest.quiesced)
+  if (!options_.enable_quiescence || rest.quiesced)
     return rest.quiesced;
   if (!is_quiet(self)) {
     rest.quiet_since = now_;
@@ -73,11 +73,11 @@ bool raft_core::may_sleep(const heartbeat& beat) const noexcept {
   // A running import may be newer than this heartbeat, so wait for its outcome. Entries that are not applied may have
   // to be read again, which takes time.
   auto is_whole = applied_ == last && state_is_durable() && quarantine_.settled && !receiver_.is_importing();
-  return beat.sleep && options_.quiescence && has_all && is_whole && has_no_requests;
+  return beat.sleep && options_.enable_quiescence && has_all && is_whole && has_no_requests;
 }
 
 void raft_core::wake() {
-  if (!options_.quiescence)
+  if (!options_.enable_quiescence)
     return;
   auto was_quiesced = is_quiesced();
   auto* self = std::get_if<leader>(&role_);
@@ -113,7 +113,7 @@ void raft_core::step(const peer_suspected_input& input) {
 
 /// Updates the quiescence before the message is processed.
 void raft_core::woken_by(const raft_message& message) {
-  if (!options_.quiescence)
+  if (!options_.enable_quiescence)
     return;
   const auto* request = std::get_if<vote_request>(&message.body);
   if (const auto* self = std::get_if<leader>(&role_)) {
@@ -148,7 +148,7 @@ bool raft_core::seeks_leader() const noexcept {
   const auto* self = std::get_if<follower>(&role_);
   if (self == nullptr || may_campaign())
     return false;
-  return options_.quiescence || (self->leader && !receiver_.is_importing());
+  return options_.enable_quiescence || (self->leader && !receiver_.is_importing());
 }
 
 void raft_core::seek_leader() {
@@ -156,7 +156,7 @@ void raft_core::seek_leader() {
   if (!seeks_leader() || now_ - self->last_contact < self->election_timeout)
     return;
   become_follower(state_.current_term, node_id{}); // a lost leader must not prevent votes for other nodes
-  if (!options_.quiescence)
+  if (!options_.enable_quiescence)
     return;
   for (auto member : configurations_.members_from(log_index{})) // a shortened log may not contain the present members
     if (member != options_.self)

@@ -54,7 +54,7 @@ void raft_core::step(const disk_input& input) {
     keep_leading(*self);
   } else if (!group().is_only_voter(options_.self)) {
     wake();
-    self->hand_over_until = now_ + options_.election_timeout_max;
+    self->hand_over_until = now_ + options_.end_election_timeout;
     transfer_if_stalled(*self);
   }
 }
@@ -110,7 +110,7 @@ bool raft_core::avoids_leadership() const noexcept {
 bool raft_core::yields_to_another(const leader& self) const {
   if (is_in_maintenance(options_.self) && now_ >= self.next_hand_over && has_better_leader(self))
     return true;
-  if (!disk_.machine_hangs || now_ - disk_.machine_since < options_.election_timeout_min)
+  if (!disk_.machine_hangs || now_ - disk_.machine_since < options_.start_election_timeout)
     return false;
   auto best = most_complete_voter(self);
   return best && self.hears(self.peers.at(best));
@@ -140,7 +140,7 @@ void raft_core::keep_leading(leader& self) {
 bool raft_core::transfer_if_stalled(leader& self) {
   auto yields = yields_to_another(self);
   if (yields && self.hand_over_until == time_point{})
-    self.hand_over_until = now_ + options_.election_timeout_max;
+    self.hand_over_until = now_ + options_.end_election_timeout;
   if (self.hand_over_until == time_point{})
     return false;
   yields = yields || disk_.stalled;
@@ -150,7 +150,7 @@ bool raft_core::transfer_if_stalled(leader& self) {
   }
   if (now_ >= self.hand_over_until) {
     self.hand_over_until = time_point{};
-    self.next_hand_over = now_ + pause_after_hand_over * options_.election_timeout_max;
+    self.next_hand_over = now_ + pause_after_hand_over * options_.end_election_timeout;
     if (!transfer_)
       self.transferee = node_id{}; // it does not campaign; its disk may be stalled as well
     return false;

@@ -75,7 +75,7 @@ std::optional<snapshot_close> snapshot_receiver::take_closed() {
 }
 
 time_point snapshot_receiver::deadline() const noexcept {
-  return session_ && !session_->complete ? session_->progress + limits_.step_timeout : time_point::max();
+  return session_ && !session_->complete ? session_->progress + limits_.snapshot_step_timeout : time_point::max();
 }
 
 } // namespace kommander

@@ -7,14 +7,14 @@
 
 #include <optional>
 
-#include "actors/raft/snapshot_sender.hpp"
 #include "actors/raft/snapshots.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
 class snapshot_receiver {
 public:
-  explicit snapshot_receiver(const snapshot_limits& limits) : limits_{limits} {}
+  explicit snapshot_receiver(const snapshot_settings& limits) : limits_{limits} {}
 
   /// Result for a part; at most one member is set.
   struct decision {
@@ -74,7 +74,7 @@ private:
     time_point progress{};
   };
 
-  snapshot_limits limits_;
+  snapshot_settings limits_;
   snapshot_session last_ = 0;
   std::optional<session> session_;
   std::optional<snapshot_close> closed_;

@@ -24,7 +24,7 @@ std::uint64_t chain_digest(std::uint64_t before, const snapshot_chunk& part) {
 }
 
 std::optional<snapshot_read> snapshot_sender::open(node_id peer, time_point now) {
-  if (sessions_.contains(peer) || sessions_.size() >= limits_.sessions_max)
+  if (sessions_.contains(peer) || sessions_.size() >= limits_.snapshot_sessions_max)
     return std::nullopt;
   if (auto waits = not_before_.find(peer); waits != not_before_.end() && now < waits->second)
     return std::nullopt;
@@ -33,7 +33,7 @@ std::optional<snapshot_read> snapshot_sender::open(node_id peer, time_point now)
   made.number = ++last_;
   made.progress = now;
   sessions_.emplace(peer, std::move(made));
-  return snapshot_read{peer, last_, 0, limits_.chunk_bytes};
+  return snapshot_read{peer, last_, 0, limits_.snapshot_chunk_bytes};
 }
 
 void snapshot_sender::close(node_id peer) {
@@ -46,7 +46,7 @@ void snapshot_sender::close(node_id peer) {
 
 void snapshot_sender::fail(node_id peer, time_point now) {
   close(peer);
-  not_before_[peer] = now + limits_.step_timeout;
+  not_before_[peer] = now + limits_.snapshot_step_timeout;
 }
 
 void snapshot_sender::close_all() {
@@ -59,7 +59,7 @@ void snapshot_sender::close_all() {
 void snapshot_sender::expire(time_point now) {
   std::vector<node_id> late;
   for (const auto& [peer, transfer] : sessions_)
-    if (now - transfer.progress >= limits_.step_timeout)
+    if (now - transfer.progress >= limits_.snapshot_step_timeout)
       late.push_back(peer);
   for (auto peer : late)
     close(peer);
@@ -77,7 +77,7 @@ bool snapshot_sender::expects(const snapshot_chunk_input& part) const {
 
 bool snapshot_sender::fits(const snapshot_chunk_input& part) const {
   auto is_same = part.offset == 0 || sessions_.at(part.peer).position.index == part.index;
-  return is_same && part.data.size() <= limits_.chunk_bytes && (part.last || !part.data.empty());
+  return is_same && part.data.size() <= limits_.snapshot_chunk_bytes && (part.last || !part.data.empty());
 }
 
 const snapshot_chunk& snapshot_sender::take(snapshot_chunk_input part, const head& about, time_point now,
@@ -111,7 +111,7 @@ std::optional<snapshot_read> snapshot_sender::wanted(node_id peer, snapshot_sess
   transfer.chunk.reset();
   transfer.pause = 2 * (now - transfer.sent);
   transfer.progress = now;
-  return snapshot_read{peer, number, end, limits_.chunk_bytes};
+  return snapshot_read{peer, number, end, limits_.snapshot_chunk_bytes};
 }
 
 const snapshot_chunk* snapshot_sender::unanswered(node_id peer) const {
@@ -123,7 +123,8 @@ bool snapshot_sender::repeats(node_id peer, std::uint64_t round_heard, std::uint
   constexpr int repetitions_min = 8; // before the session ends
   auto& transfer = sessions_.at(peer);
   auto waited = now - transfer.sent;
-  if (round_heard <= transfer.round || waited < std::min(transfer.pause, limits_.step_timeout / repetitions_min))
+  if (round_heard <= transfer.round
+      || waited < std::min(transfer.pause, duration{limits_.snapshot_step_timeout} / repetitions_min))
     return false;
   transfer.pause = 2 * waited;
   transfer.sent = now;

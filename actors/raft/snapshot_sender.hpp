@@ -1,8 +1,8 @@
 /// Sending side of snapshots on a leader: the peers with a transfer, and their progress. Pure.
 ///
 /// Each peer has at most one session. The leader repeats a part until the peer requests the next one, so a session
-/// keeps only one part in memory. A session without progress for `step_timeout` ends. The next message from its peer
-/// opens a new one.
+/// keeps only one part in memory. A session without progress for `snapshot_step_timeout` ends. The next message from
+/// its peer opens a new one.
 #pragma once
 
 #include <map>
@@ -10,18 +10,13 @@
 #include <vector>
 
 #include "actors/raft/snapshots.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
-struct snapshot_limits {
-  std::size_t sessions_max = 2; ///< Maximum sending sessions at a time. There is at most one receiving session.
-  std::size_t chunk_bytes = std::size_t{256} << 10;
-  duration step_timeout = std::chrono::minutes{2}; ///< Time without progress after which a session ends.
-};
-
 class snapshot_sender {
 public:
-  explicit snapshot_sender(const snapshot_limits& limits) : limits_{limits} {}
+  explicit snapshot_sender(const snapshot_settings& limits) : limits_{limits} {}
 
   /// Description of the snapshot, the same in all parts of a session.
   struct head {
@@ -92,7 +87,7 @@ private:
     duration pause{0};       ///< Minimum time until its repetition.
   };
 
-  snapshot_limits limits_;
+  snapshot_settings limits_;
   snapshot_session last_ = 0;
   std::map<node_id, session> sessions_;
   std::map<node_id, time_point> not_before_; ///< Peers with a failed last session.

@@ -10,12 +10,13 @@
 #include <optional>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/swim/gossip_queue.hpp"
 #include "actors/swim/liveness.hpp"
 #include "actors/swim/member_list.hpp"
 #include "actors/swim/suspicion.hpp"
 #include "actors/swim/swim_message.hpp"
-#include "actors/swim/swim_random.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
@@ -27,16 +28,8 @@ struct lifeguard {
   bool counts_own_time = true; ///< True if pauses of this node do not count for timeouts.
 };
 
-/// The first six fields have the meaning of the settings of `raft_config` with the same names.
-struct swim_options {
-  std::chrono::milliseconds ping_interval{1000};
-  std::chrono::milliseconds ping_timeout{500};
-  std::uint32_t indirect_ping_fanout = 2;
-  std::chrono::milliseconds suspicion_timeout{5000};
-  std::chrono::milliseconds gossip_interval{5000};
-  std::uint32_t gossip_fanout = 2;
-
-  node_id self;
+struct swim_options : swim_settings {
+  node_id self = {};
   /// First incarnation, for example the wall clock. If it is not above earlier ones, rumours of other nodes raise it.
   std::uint64_t incarnation = 1;
   std::uint64_t seed = 1;
@@ -47,7 +40,7 @@ struct swim_options {
   std::size_t roster_bytes_max = std::size_t{512} << 10; ///< Maximum size of a roster. Larger ones are refused.
   std::size_t relays_max = 64;                           ///< Maximum concurrent pings for other nodes.
   std::uint32_t health_score_max = 8;
-  lifeguard parts;
+  lifeguard parts = {};
 
   /// Returns the interval for `tick`.
   [[nodiscard]] std::chrono::milliseconds tick_interval() const;
@@ -176,7 +169,7 @@ private:
   void send_nack(node_id to, std::uint64_t number, node_id target);
 
   swim_options options_;
-  swim_random random_;
+  seeded_random random_;
   local_health health_;
   std::uint64_t incarnation_;
   swim_time time_;

@@ -1,7 +1,5 @@
 #include "declarations.hpp"
 
-#include <kommander/detail/setting_groups.hpp>
-
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
@@ -15,72 +13,28 @@ namespace server {
 
 namespace {
 
-/// Groups of options in the help.
-namespace groups {
+/// Settings with an option that differs from the library's. Empty: another option replaces the setting.
+const std::map<std::string_view, std::string> own_names{{"node_name", "raft-nodename"},
+                                                        {"node_id", "raft-nodeid"},
+                                                        {"host", "raft-host"},
+                                                        {"port", "raft-port"},
+                                                        {"data_dir", ""},
+                                                        {"initial_members", ""},
+                                                        {"join", ""},
+                                                        {"initial_partitions", "initial-cluster-partitions"},
+                                                        {"security.mode", "node-auth-mode"},
+                                                        {"security.shared_secret", "node-shared-secret"},
+                                                        {"security.shared_secret_file", "node-shared-secret-file"},
+                                                        {"security.accepted_secret_file", "node-accepted-secret-file"},
+                                                        {"security.certificate_file", "certificate"},
+                                                        {"security.private_key_file", "private-key"},
+                                                        {"security.authorities_file", "authorities"},
+                                                        {"security.pinned_certificates", "pinned-certificate"}};
 
-constexpr const char* cluster = "Cluster";
-constexpr const char* node = "This node";
-constexpr const char* storage = "Log on disk";
-constexpr const char* timing = "Timing";
-constexpr const char* security = "Security";
-constexpr const char* discovery = "Discovery of other nodes";
-constexpr const char* output = "Output";
-
-} // namespace groups
-
-/// Option that sets a member of `raft_config`, with a name of its own. `--help` explains it.
-struct setting_option {
-  const char* option;
-  std::string_view setting;
-  const char* group;
-};
-
-constexpr setting_option setting_options[] = {
-  {"--raft-nodename", "node_name", groups::node},
-  {"--raft-nodeid", "node_id", groups::node},
-  {"--raft-host", "host", groups::node},
-  {"--advertised-host", "advertised_host", groups::node},
-  {"--raft-port", "port", groups::node},
-  {"--client-port", "client_port", groups::node},
-  {"--http-port", "http_port", groups::node},
-  {"--zone", "zone", groups::node},
-  {"--cluster-id", "cluster_id", groups::cluster},
-  {"--initial-cluster-partitions", "initial_partitions", groups::cluster},
-  {"--replication-factor", "replication_factor", groups::cluster},
-  {"--dead-member-eviction-grace", "dead_member_eviction_grace", groups::cluster},
-  {"--eviction-voters-min", "eviction_voters_min", groups::cluster},
-  {"--trust-moved-log", "trust_moved_log", groups::cluster},
-  {"--start-record-interval", "start_record_interval", groups::timing},
-  {"--heartbeat-interval", "heartbeat_interval", groups::timing},
-  {"--check-leader-interval", "check_leader_interval", groups::timing},
-  {"--start-election-timeout", "start_election_timeout", groups::timing},
-  {"--end-election-timeout", "end_election_timeout", groups::timing},
-  {"--node-auth-mode", "security.mode", groups::security},
-  {"--node-shared-secret", "security.shared_secret", groups::security},
-  {"--node-shared-secret-file", "security.shared_secret_file", groups::security},
-  {"--node-accepted-secret-file", "security.accepted_secret_file", groups::security},
-  {"--client-secret-file", "security.client_secret_file", groups::security},
-  {"--accepted-client-secret-file", "security.accepted_client_secret_file", groups::security},
-  {"--http-token-file", "security.http_token_file", groups::security},
-  {"--require-tls", "security.require_tls", groups::security},
-  {"--certificate", "security.certificate_file", groups::security},
-  {"--private-key", "security.private_key_file", groups::security},
-  {"--authorities", "security.authorities_file", groups::security},
-  {"--pinned-certificate", "security.pinned_certificates", groups::security},
-  {"--client-rights", "security.clients", groups::security},
-  {"--allow-insecure-certificate-validation", "security.allow_insecure_certificate_validation", groups::security},
-  {"--allow-unauthenticated-cluster", "security.allow_unauthenticated_cluster", groups::security},
-  {"--log-level", "log_level", groups::output}};
-
-/// Settings that other options replace: --wal-path, --initial-cluster and --join.
-constexpr std::string_view replaced_settings[] = {"data_dir", "initial_members", "join"};
-
-/// Returns the option of a setting that has none in `setting_options`, or an empty text. `--long-help` explains it.
-std::string other_option(const kommander::setting_info& x) {
-  if (std::ranges::find(setting_options, x.name, &setting_option::setting) != std::end(setting_options)
-      || std::ranges::find(replaced_settings, x.name) != std::end(replaced_settings))
-    return {};
-  return "--" + kommander::detail::option_name(x);
+/// Returns the option of a setting without its dashes, or an empty text.
+std::string option_of(const kommander::setting_info& x) {
+  auto own = own_names.find(x.name);
+  return own != own_names.end() ? own->second : x.option();
 }
 
 // -- declarations -----------------------------------------------------------------------------------------------------
@@ -89,10 +43,6 @@ std::string other_option(const kommander::setting_info& x) {
 std::string with_dashes(std::string name) {
   std::ranges::replace(name, '_', '-');
   return name;
-}
-
-const kommander::setting_info& setting_of(const setting_option& option) {
-  return *std::ranges::find(kommander::all_settings(), option.setting, &kommander::setting_info::name);
 }
 
 /// Returns why CLI11 would read the value in `line` other than it is written. Empty: no reason.
@@ -112,9 +62,9 @@ std::string fault_of_value(const std::string& line) {
 std::string fault_of(const CLI::ConfigItem& item) {
   if (!item.parents.empty())
     return "is in the section \"" + item.parents.front() + "\", but the file has no sections: remove that name";
-  for (const auto& own : setting_options)
-    if (kommander::detail::option_name(setting_of(own)) == item.name && own.option != "--" + item.name)
-      return "has the name of the library: write \"" + std::string{own.option}.substr(2) + "\"";
+  for (const auto& x : kommander::all_settings())
+    if (auto own = option_of(x); x.option() == item.name && own != item.name && !own.empty())
+      return "has the name of the library: write \"" + own + "\"";
   auto is_empty = [](const std::string& value) { return value.empty() || value == "{}"; };
   if (item.inputs.empty() || std::ranges::any_of(item.inputs, is_empty)) // CLI11 would set a flag
     return "has an empty value, perhaps from an unset variable: give a value, or remove the line";
@@ -184,14 +134,14 @@ CLI::Validator milliseconds_within(std::uint64_t low, std::uint64_t high) {
   return {check, range.get_description()};
 }
 
-void declare_setting(CLI::App& app, const char* option, const kommander::setting_info& setting,
-                     kommander::raft_config& raft) {
+void declare_setting(CLI::App& app, const kommander::setting_info& setting, kommander::raft_config& raft) {
+  auto option = "--" + option_of(setting);
   std::string text{setting.text};
   const auto& limits = setting.limits;
   auto true_or_false = CLI::IsMember({"true", "false"}); // CLI11 itself would read 2 as true, and -1 as false
   auto declare_member = [&]<class T>(T* to) {
     if constexpr (std::is_same_v<T, bool>) {
-      app.add_flag(option, *to, text + (*to ? " Default: true. " + std::string{option} + "=false changes it." : ""))
+      app.add_flag(option, *to, text + (*to ? " Default: true. " + option + "=false changes it." : ""))
         ->check(true_or_false);
     } else if constexpr (std::is_same_v<T, std::optional<bool>>) {
       app.add_option(option, *to, text)->check(true_or_false);
@@ -224,13 +174,12 @@ void declare_setting(CLI::App& app, const char* option, const kommander::setting
   std::visit(declare_member, setting.member(raft));
 }
 
-/// Declares the settings without a name of their own, each group of the library as a group.
-void declare_others(CLI::App& app, kommander::raft_config& raft) {
-  for (const auto& [title, settings] : kommander::detail::setting_groups())
-    for (const auto& x : settings)
-      if (auto option = other_option(x); !option.empty()) {
-        app.option_defaults()->group(std::string{title});
-        declare_setting(app, option.c_str(), x, raft);
+void declare_settings(CLI::App& app, kommander::raft_config& raft, bool advanced) {
+  for (const auto& group : kommander::setting_groups())
+    for (const auto& x : group.settings)
+      if (group.is_advanced() == advanced && !option_of(x).empty()) {
+        app.option_defaults()->group(std::string{group.title});
+        declare_setting(app, x, raft);
       }
 }
 
@@ -238,13 +187,13 @@ void declare(CLI::App& app, command_line& line, options& out) {
   app.set_config("--config", "", "File with options, a line each: raft-nodename = n1");
   app.config_formatter(std::make_shared<strict_config>(app));
   app.allow_config_extras(CLI::config_extras_mode::error); // a misspelt name must not be ignored
-  app.set_help_all_flag("--long-help", "Print this help with all settings, and exit");
+  app.set_help_all_flag("--long-help", "Print this help with the advanced settings, and exit");
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");
   app
     .add_flag("--check", out.only_checks,
               "Check that this release reads the settings and the log of the stopped node, and exit")
     ->configurable(false);
-  app.option_defaults()->group(groups::cluster); // of the next options
+  app.option_defaults()->group("Cluster"); // of the next options
   app
     .add_option("--initial-cluster", line.initial_cluster,
                 "All first members of a new cluster: name@host:port,... (default: only this node). The node takes its "
@@ -252,18 +201,15 @@ void declare(CLI::App& app, command_line& line, options& out) {
     ->multi_option_policy(CLI::MultiOptionPolicy::Join); // the configuration file splits values at commas
   app.add_option("--join", line.join, "Join the cluster of these members: name@host:port,...")
     ->multi_option_policy(CLI::MultiOptionPolicy::Join);
-  for (const auto& own : setting_options) {
-    app.option_defaults()->group(own.group);
-    declare_setting(app, own.option, setting_of(own), out.raft);
-  }
-  app.option_defaults()->group(groups::storage);
+  declare_settings(app, out.raft, false);
+  app.option_defaults()->group("Log on disk");
   app
     .add_option("--wal-adapter", out.wal_adapter,
                 "Storage of the log. auto: segment files, or what the folder has already")
     ->check(CLI::IsMember({"auto", "segment", "rocksdb", "sqlite", "memory"}))
     ->capture_default_str();
   app.add_option("--wal-path", out.wal_path, "Folder of the log on disk");
-  app.option_defaults()->group(groups::output);
+  app.option_defaults()->group("Output");
   app.add_option("--log-file", out.log_file, "File for log lines, reopened on SIGHUP (default: standard output)");
   auto* apply_log = app.add_option("--apply-log", out.apply_log,
                                    "Folder for one file per partition with the entries applied since the start");
@@ -280,7 +226,7 @@ void declare(CLI::App& app, command_line& line, options& out) {
 }
 
 void declare_discovery(CLI::App& app, command_line& line, options& out) {
-  app.option_defaults()->group(groups::discovery);
+  app.option_defaults()->group("Discovery of other nodes");
   app
     .add_option("--discovery", line.discovery,
                 "How nodes find each other: static (--initial-cluster or --join), multicast or dns. Without "
@@ -318,13 +264,13 @@ const std::map<std::string, std::string> service_values{{"wal-path", "/var/lib/k
 
 /// Returns the setting of an option, or null.
 const kommander::setting_info* setting_of(const CLI::Option& option) {
-  const auto* named = std::ranges::find(setting_options, option.get_name(), &setting_option::option);
-  auto is_it = [&](const kommander::setting_info& x) {
-    return named != std::end(setting_options) ? x.name == named->setting : other_option(x) == option.get_name();
-  };
   auto all = kommander::all_settings();
-  auto found = std::ranges::find_if(all, is_it);
+  auto found = std::ranges::find(all, option.get_name().substr(2), option_of);
   return found != all.end() ? &*found : nullptr;
+}
+
+bool is_advanced(const CLI::Option* option) {
+  return kommander::setting_group{option->get_group(), {}}.is_advanced();
 }
 
 /// True for an option that the file may have.
@@ -366,15 +312,14 @@ std::string wrapped_comment(const std::string& text) {
 void declare_all(CLI::App& app, command_line& line, options& out) {
   declare(app, line, out);
   declare_discovery(app, line, out);
-  declare_others(app, out.raft);
+  declare_settings(app, out.raft, true);
 }
 
 std::string short_help(CLI::App& app) {
-  for (const auto& x : kommander::all_settings())
-    if (auto option = other_option(x); !option.empty())
-      app.get_option(option)->group(""); // hides it
-  return app.help() + "\nFurther settings, which --long-help explains:\n"
-         + kommander::detail::setting_names(other_option);
+  for (auto* option : app.get_options())
+    if (is_advanced(option))
+      option->group(""); // hides it
+  return app.help();
 }
 
 std::string settings_file() {
@@ -384,14 +329,15 @@ std::string settings_file() {
   declare_all(app, line, out);
   std::string text =
     "# Settings of kommander-server, for its option --config. Each line is an option of the command line\n"
-    "# without its dashes. A line with # in front shows the default. Changes need a restart.\n";
+    "# without its dashes. A line with # in front shows the default. Changes need a restart.\n"
+    "# The advanced settings come last. kommander-server --long-help explains them.\n";
   for (const auto& group : app.get_groups()) {
     auto options =
       app.get_options([&group](const CLI::Option* x) { return x->get_group() == group && is_setting(*x); });
     if (!options.empty())
       text += "\n\n# ---- " + group + " ----\n";
     for (const auto* option : options)
-      text += "\n" + wrapped_comment(explain(*option)) + file_line(*option) + "\n";
+      text += (is_advanced(option) ? "" : "\n" + wrapped_comment(explain(*option))) + file_line(*option) + "\n";
   }
   return text;
 }

@@ -22,7 +22,7 @@ struct command_line {
 /// Declares all options. They write into `line` and `out`.
 void declare_all(CLI::App& app, command_line& line, options& out);
 
-/// Returns the short help. Of the settings without a name in `setting_options`, it only has the names.
+/// Returns the help without the advanced settings.
 std::string short_help(CLI::App& app);
 
 } // namespace server

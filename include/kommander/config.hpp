@@ -28,7 +28,7 @@ enum class client_rights : std::uint8_t {
   administration,   ///< Also changes of leaders, partitions and members.
 };
 
-/// Protection of a node's ports. net/README.md explains the guarantees and the set-up of each mode.
+/// Protection of a node's ports. net/security.md explains the guarantees and the set-up of each mode.
 struct security_config {
   auth_mode mode = auth_mode::disabled;
   bool allow_unauthenticated_cluster = false;
@@ -44,10 +44,112 @@ struct security_config {
   bool allow_insecure_certificate_validation = false;
 };
 
-/// Settings of a node with their defaults. The reference in README.md#settings explains each of them. It is generated
-/// from the table in actors/common/config.cpp, as are the limits in `validate` and the options of CAF.
-struct raft_config {
-  // Identity
+// `raft_config` inherits the following structs, and each part of a node takes its own. So a default exists only here.
+
+/// Settings of the snapshot transfers of one replica.
+struct snapshot_settings {
+  std::size_t snapshot_sessions_max = 8;
+  std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
+  std::chrono::milliseconds snapshot_step_timeout{120'000};
+};
+
+/// Settings of the Raft protocol.
+struct protocol_settings : snapshot_settings {
+  std::chrono::milliseconds heartbeat_interval{500};
+  std::chrono::milliseconds start_election_timeout{2000};
+  std::chrono::milliseconds end_election_timeout{4000};
+  bool enable_pre_vote = true;
+  bool enable_check_quorum = true;
+  bool enable_quiescence = true;
+  std::chrono::milliseconds quiesce_after{1500};
+  std::chrono::milliseconds proposal_timeout{10'000};
+  std::size_t proposal_queue_entries_max = 2048;
+  std::size_t proposal_queue_bytes_max = std::size_t{16} << 20;
+  std::size_t inflight_messages_max = 64;
+  std::size_t inflight_bytes_max = std::size_t{8} << 20;
+  std::size_t append_bytes_max = std::size_t{256} << 10;
+  std::size_t log_cache_bytes_max = std::size_t{4} << 20;
+  std::size_t apply_bytes_max = std::size_t{1} << 20;
+  std::size_t wal_queue_entries_max = 8192;
+  std::size_t wal_queue_bytes_max = std::size_t{16} << 20;
+};
+
+/// Settings of the compaction of logs.
+struct compaction_settings {
+  std::uint64_t compact_every_operations = 10'000;
+  std::uint64_t compact_every_bytes = std::uint64_t{64} << 20;
+  std::uint64_t max_entries_per_compaction = 5000;
+  std::uint64_t log_tail_bytes_max = std::uint64_t{256} << 20;
+  std::uint64_t node_tail_bytes_max = std::uint64_t{1} << 30;
+  std::chrono::milliseconds log_tail_grace{300'000};
+};
+
+/// Settings of a partition's actor.
+struct partition_settings : compaction_settings {
+  std::size_t payload_bytes_max = std::size_t{4} << 20;
+  std::size_t undecided_proposals_max = 1024;
+  std::size_t undecided_bytes_max = std::size_t{64} << 20;
+  std::chrono::milliseconds disk_stall_timeout{1000};
+  std::chrono::milliseconds machine_stall_timeout{5000};
+};
+
+/// Settings of the failure detector.
+struct swim_settings {
+  std::chrono::milliseconds ping_interval{1000};
+  std::chrono::milliseconds ping_timeout{500};
+  std::uint32_t indirect_ping_fanout = 2;
+  std::chrono::milliseconds suspicion_timeout{5000};
+  std::chrono::milliseconds gossip_interval{5000};
+  std::uint32_t gossip_fanout = 2;
+};
+
+/// Settings for changes of partitions, members, leaders and replicas.
+struct coordinator_settings {
+  std::uint32_t initial_partitions = 1;
+  std::uint32_t replication_factor = 0;
+  std::chrono::milliseconds operation_timeout{60'000};
+  std::uint64_t learner_promotion_lag = 10;
+  std::chrono::milliseconds learner_promotion_stable_window{3000};
+  std::chrono::milliseconds dead_member_eviction_grace{120'000};
+  std::uint32_t eviction_voters_min = 3;
+  bool enable_leader_balancer = true;
+  std::chrono::milliseconds leader_balancer_interval{10'000};
+  std::uint32_t leader_balancer_moves_max = 16;
+  std::chrono::milliseconds leader_balancer_cooldown{60'000};
+  bool enable_replica_balancer = true;
+  std::chrono::milliseconds replica_balancer_interval{30'000};
+  std::uint32_t replica_moves_max = 4;
+};
+
+/// Settings of the actors that write and read the log.
+struct wal_settings {
+  std::uint32_t wal_writers = 1;
+  std::uint32_t wal_readers = 2;
+  std::uint32_t wal_group_partitions_max = 64;
+  std::chrono::milliseconds wal_group_linger{0};
+  std::chrono::milliseconds slow_wal_log{25};
+  bool detached_wal_actors = true; ///< No setting. False only in tests: these actors then block CAF's scheduler.
+};
+
+/// Limits that all partitions of a node share.
+struct node_limits {
+  std::size_t node_queue_entries_max = 65'536;
+  std::size_t node_queue_bytes_max = std::size_t{256} << 20;
+  std::size_t wal_node_queue_entries_max = 65'536;
+  std::size_t wal_node_queue_bytes_max = std::size_t{64} << 20;
+  std::size_t link_window_bytes = std::size_t{16} << 20;
+  std::uint64_t disk_reserve_bytes = std::uint64_t{1} << 30;
+  std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
+};
+
+/// Settings of a node. include/reference/settings.md and advanced-settings.md explain each of them. The table in
+/// actors/common/config.cpp is the source of these pages, of the limits in `validate`, and of all options.
+struct raft_config : protocol_settings,
+                     partition_settings,
+                     swim_settings,
+                     coordinator_settings,
+                     wal_settings,
+                     node_limits {
   std::string node_name;
   std::uint64_t node_id = 0;
   std::string host = "127.0.0.1";
@@ -55,102 +157,20 @@ struct raft_config {
   std::uint16_t port = 0;
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;
+  std::string zone;
   std::string cluster_id = "default";
-  std::uint32_t initial_partitions = 1;
   std::string data_dir = "kommander-data";
   std::string initial_members, join;
-
-  // Elections
-  std::chrono::milliseconds heartbeat_interval{500};
+  security_config security;
+  std::string log_level = "info";
   std::chrono::milliseconds check_leader_interval{250};
-  std::chrono::milliseconds start_election_timeout{2000};
-  std::chrono::milliseconds end_election_timeout{4000};
   std::uint64_t election_seed = 0;
-  bool enable_pre_vote = true;
-  bool enable_check_quorum = true;
-  bool enable_quiescence = true;
-  std::chrono::milliseconds quiesce_after{1500};
-
-  // Failure detection and members
-  std::chrono::milliseconds ping_interval{1000};
-  std::chrono::milliseconds ping_timeout{500};
-  std::uint32_t indirect_ping_fanout = 2;
-  std::chrono::milliseconds suspicion_timeout{5000};
-  std::chrono::milliseconds gossip_interval{5000};
-  std::uint32_t gossip_fanout = 2;
-  std::uint64_t learner_promotion_lag = 10;
-  std::chrono::milliseconds learner_promotion_stable_window{3000};
-  std::chrono::milliseconds dead_member_eviction_grace{120'000};
-  std::uint32_t eviction_voters_min = 3;
+  std::chrono::milliseconds join_timeout{60'000};
   std::chrono::milliseconds start_record_interval{60'000};
   bool trust_moved_log = false;
-
-  // Balance of leaders and replicas
-  bool enable_leader_balancer = true;
-  std::chrono::milliseconds leader_balancer_interval{10'000};
-  std::uint32_t leader_balancer_moves_max = 16;
-  std::chrono::milliseconds leader_balancer_cooldown{60'000};
-  std::string zone;
-  std::uint32_t replication_factor = 0;
-  bool enable_replica_balancer = true;
-  std::chrono::milliseconds replica_balancer_interval{30'000};
-  std::uint32_t replica_moves_max = 4;
-
-  // Proposals
-  std::chrono::milliseconds proposal_timeout{10'000};
-  std::chrono::milliseconds join_timeout{60'000};
-  std::chrono::milliseconds operation_timeout{60'000};
-  std::size_t payload_bytes_max = std::size_t{4} << 20;
-  std::size_t proposal_queue_entries_max = 2048;
-  std::size_t proposal_queue_bytes_max = std::size_t{16} << 20;
-  std::size_t undecided_proposals_max = 1024;
-  std::size_t undecided_bytes_max = std::size_t{64} << 20;
-  std::size_t node_queue_entries_max = 65'536;
-  std::size_t node_queue_bytes_max = std::size_t{256} << 20;
-
-  // Replication
-  std::size_t inflight_messages_max = 64;
-  std::size_t inflight_bytes_max = std::size_t{8} << 20;
-  std::size_t append_bytes_max = std::size_t{256} << 10;
-  std::size_t log_cache_bytes_max = std::size_t{4} << 20;
-  std::size_t apply_bytes_max = std::size_t{1} << 20;
-  std::size_t link_window_bytes = std::size_t{16} << 20;
-
-  // Storage
-  std::uint32_t wal_writers = 1;
-  std::uint32_t wal_readers = 2;
-  std::uint32_t wal_group_partitions_max = 64;
-  std::chrono::milliseconds wal_group_linger{0};
-  std::uint32_t wal_poll_microseconds = 500;
-  std::size_t wal_queue_entries_max = 8192;
-  std::size_t wal_queue_bytes_max = std::size_t{16} << 20;
-  std::size_t wal_node_queue_entries_max = 65'536;
-  std::size_t wal_node_queue_bytes_max = std::size_t{64} << 20;
-  std::chrono::milliseconds disk_stall_timeout{1000};
-  std::uint64_t disk_reserve_bytes = std::uint64_t{1} << 30;
-  std::chrono::milliseconds machine_stall_timeout{5000};
-
-  // Compaction and snapshots
-  std::uint64_t compact_every_operations = 10'000;
-  std::uint64_t compact_every_bytes = std::uint64_t{64} << 20;
-  std::uint64_t max_entries_per_compaction = 5000;
-  std::uint64_t log_tail_bytes_max = std::uint64_t{256} << 20;
-  std::uint64_t node_tail_bytes_max = std::uint64_t{1} << 30;
-  std::chrono::milliseconds log_tail_grace{300'000};
-  std::size_t snapshot_sessions_max = 8;
-  std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
-  std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
-  std::chrono::milliseconds snapshot_step_timeout{120'000};
-
-  security_config security;
-
-  // Logging
   std::chrono::milliseconds slow_operation_log{50};
-  std::chrono::milliseconds slow_wal_log{25};
-  std::string log_level = "info";
 
   // Members that are no settings
-  bool detached_wal_actors = true; ///< False only in tests: storage actors then share CAF's scheduler.
   /// Only for tests: number of the disk in the id of a node with a new log. The members in `bootstrap` then begin the
   /// cluster at once, with the same number. Unset: random.
   std::optional<std::uint32_t> disk_number;
@@ -189,6 +209,9 @@ struct setting_info {
   setting_limits limits;
   std::string_view text; ///< Meaning, as in the reference.
 
+  /// Returns the name on command lines, for example "payload-bytes-max" or "auth-mode".
+  [[nodiscard]] std::string option() const;
+
   /// Returns the accepted values, for example "1 to 64".
   [[nodiscard]] std::string accepted() const;
 
@@ -196,7 +219,21 @@ struct setting_info {
   [[nodiscard]] std::string value(const raft_config& config) const;
 };
 
-/// Returns all settings in the order of `raft_config`.
+/// Settings with a common subject.
+struct setting_group {
+  std::string_view title;
+  std::span<const setting_info> settings;
+
+  /// True if the defaults suit most clusters. A short help leaves these settings out.
+  [[nodiscard]] bool is_advanced() const {
+    return title.starts_with("Advanced");
+  }
+};
+
+/// Returns all groups, the advanced ones last.
+std::span<const setting_group> setting_groups();
+
+/// Returns the settings of all groups.
 std::span<const setting_info> all_settings();
 
 /// Returns the number of a node without a configured one: half of the xxHash64 of its name, never 0.

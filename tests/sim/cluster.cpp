@@ -272,7 +272,7 @@ void sim_cluster::heal() {
   for (std::size_t i = wanted; i < order.size() && !all_can_proceed(); ++i)
     survives_[order[i]] = true;
   // The other nodes are dead, or they send but receive nothing. With pre-vote and check-quorum they must not disturb.
-  outsiders_talk_ = settings_.core.pre_vote && settings_.core.check_quorum && random_.chance(0.5);
+  outsiders_talk_ = settings_.core.enable_pre_vote && settings_.core.enable_check_quorum && random_.chance(0.5);
   begin_peace();
 }
 
@@ -354,7 +354,7 @@ void sim_cluster::give_up(const std::string& what) {
 void sim_cluster::revive() {
   auto begin = tick_;
   auto election = settings_.election_ticks();
-  auto unsuspected = settings_.core.quiescence ? sleep_watch::patience_max(settings_) : 0;
+  auto unsuspected = settings_.core.enable_quiescence ? sleep_watch::patience_max(settings_) : 0;
   std::uint64_t mark = 0;
   auto moved = tick_;
   auto now = stage::leaders;

@@ -20,7 +20,7 @@ struct node_crash {};
 /// True if a follower has not acted in the tick at `now`. A quiescent leader would never notice that follower.
 bool ignores_timeout(const raft_core& core, time_point now) {
   const auto* self = std::get_if<follower>(&core.role());
-  return self != nullptr && core.options().quiescence && !core.is_quarantined()
+  return self != nullptr && core.options().enable_quiescence && !core.is_quarantined()
          && now > self->last_contact + self->election_timeout && now > core.next_deadline();
 }
 

@@ -45,6 +45,10 @@ void draw_lossy_storage(plan& x) {
   x.lost_sync = random.log_uniform(0.0001, 0.002);
 }
 
+std::chrono::milliseconds ticks(std::uint64_t x) {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(tick_length) * static_cast<duration::rep>(x);
+}
+
 void draw_snapshots(plan& x) {
   random_source random{x.seed, snapshot_stream};
   for (auto i = first_of_snapshots; i < first_elastic; ++i)
@@ -52,10 +56,10 @@ void draw_snapshots(plan& x) {
   x.compact = random.log_uniform(0.0005, 0.05);
   x.no_export = random.uniform(0.01, 0.3);
   x.flipped_chunk = random.log_uniform(0.001, 0.1);
-  auto& limits = x.core.snapshots;
-  limits.chunk_bytes = random.log_between(4, 100); // a state has about fifty bytes
-  limits.sessions_max = random.between(1, 3);
-  limits.step_timeout = tick_length * static_cast<duration::rep>(random.log_between(30, 1000));
+  auto& limits = x.core;
+  limits.snapshot_chunk_bytes = random.log_between(4, 100); // a state has about fifty bytes
+  limits.snapshot_sessions_max = random.between(1, 3);
+  limits.snapshot_step_timeout = ticks(random.log_between(30, 1000));
 }
 
 void draw_network(plan& x, random_source& random) {
@@ -107,12 +111,12 @@ void draw_clients(plan& x, random_source& random) {
 
 void draw_limits(plan& x, random_source& random) {
   auto& core = x.core;
-  core.heartbeat_interval = tick_length * 10;
-  core.election_timeout_min = tick_length * static_cast<duration::rep>(random.between(30, 50));
-  core.election_timeout_max = core.election_timeout_min * 2;
-  core.proposal_timeout = tick_length * static_cast<duration::rep>(random.log_between(50, 1000));
-  core.pre_vote = !random.chance(0.1);
-  core.check_quorum = !random.chance(0.1);
+  core.heartbeat_interval = ticks(10);
+  core.start_election_timeout = ticks(random.between(30, 50));
+  core.end_election_timeout = core.start_election_timeout * 2;
+  core.proposal_timeout = ticks(random.log_between(50, 1000));
+  core.enable_pre_vote = !random.chance(0.1);
+  core.enable_check_quorum = !random.chance(0.1);
   if (!x.tiny)
     return;
   core.proposal_queue_entries_max = random.between(1, 16);
@@ -142,16 +146,16 @@ void draw_members(plan& x, random_source& random) {
     x.first_voters = x.nodes;
     return;
   }
-  x.core.pre_vote = true;
-  x.core.check_quorum = true;
+  x.core.enable_pre_vote = true;
+  x.core.enable_check_quorum = true;
   // The conditions for silent losses of disks assume a group with fixed members.
   x.faults.reset(static_cast<std::size_t>(fault::lost_sync));
 }
 
 void draw_sleep(plan& x) {
   random_source random{x.seed, sleep_stream};
-  x.core.quiescence = random.chance(0.5);
-  x.core.quiesce_after = tick_length * static_cast<duration::rep>(random.log_between(5, 150));
+  x.core.enable_quiescence = random.chance(0.5);
+  x.core.quiesce_after = ticks(random.log_between(5, 150));
   x.idle = random.log_uniform(0.0005, 0.01);
   x.idle_max = random.log_between(100, 2000);
   x.idle_end = random.chance(0.5);
@@ -162,7 +166,7 @@ void draw_sleep(plan& x) {
   x.rivals = 0.03;
   // A quiescent group learns of losses on a disk only when it receives the report of the restart.
   x.tells_restarts = x.is_on(fault::bit_flip) || x.is_on(fault::lost_sync);
-  if (x.core.quiescence)
+  if (x.core.enable_quiescence)
     return;
   x.idle = x.false_suspicion = 0;
   x.idle_end = false;
@@ -203,14 +207,14 @@ void draw_elastic(plan& x, const plan_overrides& overrides) {
   for (std::size_t i = 1; i <= x.nodes; ++i)
     x.coordinator.initial_members.push_back({node_id{i}, {"node", 1}, {}, member_role::voter, {}, false});
   x.partitions = 40;
-  x.coordinator.operation_timeout = tick_length * static_cast<duration::rep>(random.log_between(200, 4000));
+  x.coordinator.operation_timeout = ticks(random.log_between(200, 4000));
   x.coordinator.part_bytes = random.log_between(10, 400);
   x.coordinator.copies_max = random.between(1, 4);
   x.coordinator.attempts_max = static_cast<unsigned>(random.between(1, 8));
   x.coordinator.requests_max = random.between(2, 16);
-  x.coordinator.backoff_min = tick_length * static_cast<duration::rep>(random.log_between(1, 20));
+  x.coordinator.backoff_min = ticks(random.log_between(1, 20));
   x.coordinator.backoff_max = 10 * x.coordinator.backoff_min;
-  x.call_timeout = tick_length * static_cast<duration::rep>(random.log_between(50, 500));
+  x.call_timeout = ticks(random.log_between(50, 500));
   x.key_operations = random.log_uniform(0.02, 0.2);
   x.map_changes = random.log_uniform(0.002, 0.03);
   x.client_patience = random.log_between(50, 500);
@@ -218,16 +222,12 @@ void draw_elastic(plan& x, const plan_overrides& overrides) {
   x.group_max = std::max<std::uint64_t>(x.group_max, 16);
   x.core.proposal_queue_bytes_max = std::max<std::size_t>(x.core.proposal_queue_bytes_max, 100'000);
   x.core.proposal_queue_entries_max = std::max<std::size_t>(x.core.proposal_queue_entries_max, 4);
-  x.core.snapshots.chunk_bytes = random.log_between(100, 4000); // a state has some thousand bytes
+  x.core.snapshot_chunk_bytes = random.log_between(100, 4000); // a state has some thousand bytes
   x.entries_max = 1;
   x.proposals = 0;
   x.membership = 0;
   x.first_voters = x.nodes;
   x.faults.reset(static_cast<std::size_t>(fault::membership));
-}
-
-duration ticks(std::uint64_t x) {
-  return tick_length * static_cast<duration::rep>(x);
 }
 
 void draw_detector(plan& x, random_source& random) {
@@ -262,24 +262,24 @@ void draw_rosters(plan& x, const plan_overrides& overrides) {
     random.chance(0.5) ? 0 : static_cast<std::uint32_t>(random.between(x.factor_min, 4));
   x.roster_changes = random.log_uniform(0.002, 0.02);
   draw_detector(x, random);
-  x.members.promotion_lag = x.placement.promotion_lag = random.log_between(1, 20);
-  x.members.stable_window = ticks(random.between(0, 100));
-  x.members.eviction_grace = ticks(random.log_between(50, 500));
-  x.members.voters_min = 1; // a missing node must be evicted in the end
+  x.members.learner_promotion_lag = x.placement.learner_promotion_lag = random.log_between(1, 20);
+  x.members.learner_promotion_stable_window = ticks(random.between(0, 100));
+  x.members.dead_member_eviction_grace = ticks(random.log_between(50, 500));
+  x.members.eviction_voters_min = 1; // a missing node must be evicted in the end
   x.members.probe_timeout = ticks(random.log_between(20, 100));
   x.members.requests_max = random.log_between(1, 16);
   x.members.poll_interval = x.placement.poll_interval = ticks(random.log_between(5, 50));
   x.members.backoff_min = x.placement.backoff_min = ticks(random.log_between(2, 10));
   x.members.backoff_max = x.placement.backoff_max = 10 * x.members.backoff_min;
-  x.away_max = static_cast<std::uint64_t>(x.members.eviction_grace / tick_length) + 1500;
-  x.placement.balance = random.chance(0.8);
-  x.placement.interval = ticks(random.log_between(50, 500));
-  x.placement.moves_max = random.between(1, 4);
+  x.away_max = static_cast<std::uint64_t>(x.members.dead_member_eviction_grace / tick_length) + 1500;
+  x.placement.enable_replica_balancer = random.chance(0.8);
+  x.placement.replica_balancer_interval = ticks(random.log_between(50, 500));
+  x.placement.replica_moves_max = random.between(1, 4);
   x.placement.requests_max = random.log_between(1, 16);
   x.member.unheard_max = ticks(random.log_between(100, 500));
   x.member.backoff_min = ticks(random.log_between(5, 50));
   x.member.backoff_max = 10 * x.member.backoff_min;
-  x.core.pre_vote = x.core.check_quorum = true;
+  x.core.enable_pre_vote = x.core.enable_check_quorum = true;
   x.faults.reset(static_cast<std::size_t>(fault::lost_sync));
 }
 
@@ -394,9 +394,9 @@ std::string to_text(const plan& x) {
   std::ostringstream out;
   out << "seed " << x.seed << ": " << x.nodes << " nodes, " << x.partitions << " partitions, " << x.ticks << " ticks, "
       << (x.membership > 0 ? std::to_string(x.first_voters) + " voters at first, " : "")
-      << (x.tiny ? "tiny limits" : "usual limits") << (x.core.pre_vote ? "" : ", no pre-vote")
-      << (x.core.check_quorum ? "" : ", no check-quorum") << (x.elastic ? ", elastic" : "")
-      << (x.rosters ? ", rosters" : "") << (x.core.quiescence ? ", sleep" : "") << "; faults:";
+      << (x.tiny ? "tiny limits" : "usual limits") << (x.core.enable_pre_vote ? "" : ", no pre-vote")
+      << (x.core.enable_check_quorum ? "" : ", no check-quorum") << (x.elastic ? ", elastic" : "")
+      << (x.rosters ? ", rosters" : "") << (x.core.enable_quiescence ? ", sleep" : "") << "; faults:";
   for (std::size_t i = 0; i < fault_count; ++i)
     if (x.faults.test(i))
       out << ' ' << to_string(static_cast<fault>(i));

@@ -7,10 +7,10 @@
 #include <optional>
 #include <string>
 
-#include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/coordinator/members/own_membership.hpp"
-#include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/raft/raft_core.hpp"
 #include "actors/swim/swim_core.hpp"
 #include "tests/sim/clock.hpp"
@@ -136,7 +136,7 @@ struct plan {
 
   /// Returns the number of ticks in the longest election timeout.
   [[nodiscard]] std::uint64_t election_ticks() const noexcept {
-    return static_cast<std::uint64_t>(core.election_timeout_max / tick_length);
+    return static_cast<std::uint64_t>(core.end_election_timeout / tick_length);
   }
 };
 

@@ -71,7 +71,7 @@ void sleep_watch::suspect_wrongly() {
 
 void sleep_watch::ask_rivals() {
   const auto& plan = context_.settings;
-  if (!plan.core.quiescence || !random_.chance(plan.rivals))
+  if (!plan.core.enable_quiescence || !random_.chance(plan.rivals))
     return;
   for (auto p = plan.first_partition(); p <= plan.partitions; ++p) {
     partition_id partition{p};

@@ -25,7 +25,7 @@ public:
   /// Informs each node of its present suspicions. `reach` returns whether two nodes can communicate.
   template <class Reach>
   void observe(std::uint64_t tick, Reach reach) {
-    if (!context_.settings.core.quiescence)
+    if (!context_.settings.core.enable_quiescence)
       return;
     for (const auto& a : nodes_) {
       a->trust_all();

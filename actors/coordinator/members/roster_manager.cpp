@@ -46,7 +46,8 @@ bool roster_manager::is_busy() const noexcept {
   if (unsettled_ > 0 || !learners_.empty() || !leaving_.empty() || requests_.size() > 0)
     return true;
   auto may_die = [this](const member_info& member) { return is_in_doubt(*view_, member.id); };
-  return view_ && options_.eviction_grace > duration{0} && std::ranges::any_of(map_->roster.members, may_die);
+  return view_ && options_.dead_member_eviction_grace > duration{0}
+         && std::ranges::any_of(map_->roster.members, may_die);
 }
 
 std::vector<learner_progress> roster_manager::progress() const {
@@ -222,7 +223,7 @@ void roster_manager::reported(const purpose& request, const group_report& report
   }
   reporter.failures = 0;
   for (const auto& [id, node] : learners_)
-    note_close(reporter, id, has_caught_up(report, id, options_.promotion_lag));
+    note_close(reporter, id, has_caught_up(report, id, options_.learner_promotion_lag));
   if (!learners_.empty()) {
     auto rounds = static_cast<std::int64_t>(groups_.size() / options_.requests_max);
     set_due(request.partition, reporter, now_ + std::max(options_.poll_interval, options_.backoff_min * rounds));
@@ -284,7 +285,7 @@ void roster_manager::note_close(group& reporter, node_id id, bool is_close) {
     reporter.close.emplace(id, 0);
     ++node.close;
   } else if (is_close && node.run_since && known->second != node.run
-             && now_ - *node.run_since >= options_.stable_window) {
+             && now_ - *node.run_since >= options_.learner_promotion_stable_window) {
     known->second = node.run;
     ++node.confirmed;
   } else if (!is_close && known != reporter.close.end()) {
@@ -366,14 +367,16 @@ bool roster_manager::has_replicas(node_id id) const {
 std::optional<node_id> roster_manager::to_evict() const {
   if (!view_)
     return std::nullopt;
-  return whom_to_evict(map_->roster, *view_,
-                       {self_, options_.eviction_grace, leads_since_, answered_, options_.voters_min}, now_);
+  return whom_to_evict(
+    map_->roster, *view_,
+    {self_, options_.dead_member_eviction_grace, leads_since_, answered_, options_.eviction_voters_min}, now_);
 }
 
 std::optional<node_id> roster_manager::spared() const {
   if (!drives() || !view_ || to_evict())
     return std::nullopt;
-  return whom_to_evict(map_->roster, *view_, {self_, options_.eviction_grace, leads_since_, answered_, 1}, now_);
+  return whom_to_evict(map_->roster, *view_, {self_, options_.dead_member_eviction_grace, leads_since_, answered_, 1},
+                       now_);
 }
 
 /// The map will show the change. If it does not, the entry had no effect.

@@ -1,12 +1,13 @@
 /// Changes the groups of all partitions to the members of the roster. Pure.
 ///
 ///  - A learner of the roster becomes a learner of each group. It is promoted in the roster, and then in each group,
-///    when all leaders report it within `promotion_lag` for the whole `stable_window`, and confirm it once more after
-///    that.
+///    when all leaders report it within `learner_promotion_lag` for the whole `learner_promotion_stable_window`, and
+///    confirm it once more after that.
 ///  - A leaving node is removed from each group, and then from the roster. Partitions with their own placement belong
 ///    to placement_core: this class only waits until they have moved.
-///  - A node that was dead for `eviction_grace` must leave, if enough others are alive (see eviction.hpp). One node is
-///    evicted at a time. Before that, the node gets a direct request, and any answer restarts the grace.
+///  - A node that was dead for `dead_member_eviction_grace` must leave, if enough others are alive (see
+///    eviction.hpp). One node is evicted at a time. Before that, the node gets a direct request, and any answer
+///    restarts the grace.
 ///
 /// The group of partition 0 accepts joining nodes first, because a new node learns from its log which partitions exist.
 /// It releases leaving nodes last: if this node leaves, another one leads from then on, and until then this node can
@@ -17,27 +18,24 @@
 
 #include "actors/coordinator/duty.hpp"
 #include "actors/replicated/map_command.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
-struct membership_options {
-  node_id self;                     ///< This node, which always counts as alive.
-  std::uint64_t promotion_lag = 10; ///< Maximum number of missing entries of a learner that is promoted.
-  duration stable_window = std::chrono::seconds{3}; ///< Time for which a learner must stay within `promotion_lag`.
+struct membership_options : coordinator_settings {
+  node_id self = {}; ///< This node, which always counts as alive.
   /// Pause between two questions to a group with learners. It grows with the number of groups, so that at most
   /// `requests_max` questions begin in each `backoff_min`.
   duration poll_interval = std::chrono::milliseconds{250};
-  duration eviction_grace = std::chrono::minutes{2}; ///< Time after which a dead node is evicted. 0: never.
-  std::size_t voters_min = 3;                        ///< Minimum number of live voters after an eviction.
-  duration probe_timeout = std::chrono::seconds{2};  ///< Maximum wait for the answer of a node before its eviction.
-  std::size_t requests_max = 64;                     ///< Maximum number of open requests. A group has at most one.
+  duration probe_timeout = std::chrono::seconds{2}; ///< Maximum wait for the answer of a node before its eviction.
+  std::size_t requests_max = 64;                    ///< Maximum number of open requests. A group has at most one.
   duration backoff_min = std::chrono::milliseconds{50};
   duration backoff_max = std::chrono::seconds{1};
 };
 
 struct learner_progress {
   node_id node;
-  std::size_t caught_up = 0;  ///< Partitions with a leader that reports the node within `promotion_lag`.
+  std::size_t caught_up = 0;  ///< Partitions with a leader that reports the node within `learner_promotion_lag`.
   std::size_t partitions = 0; ///< All partitions that the node must follow.
 
   friend bool operator==(const learner_progress&, const learner_progress&) = default;
@@ -64,7 +62,7 @@ public:
   /// Returns the progress of each learner, ascending by id. Empty unless this node leads partition 0.
   [[nodiscard]] std::vector<learner_progress> progress() const;
 
-  /// Returns a dead voter that only `voters_min` keeps in the roster.
+  /// Returns a dead voter that only `eviction_voters_min` keeps in the roster.
   [[nodiscard]] std::optional<node_id> spared() const;
 
   [[nodiscard]] std::size_t requests_under_way() const noexcept {
@@ -84,15 +82,15 @@ private:
     unsigned failures = 0;                  ///< Failures in a row.
     std::optional<time_point> due;          ///< Time of the next request. Unset: none, or a request is open.
     bool is_settled = false;                ///< True if the group has reached the goal.
-    std::map<node_id, std::uint64_t> close; ///< Learners within `promotion_lag`, each with the last confirmed run.
+    std::map<node_id, std::uint64_t> close; ///< Learners within the lag, each with the last confirmed run.
   };
 
-  /// A *run* is the time during which all groups report a learner within `promotion_lag`.
+  /// A *run* is the time during which all groups report a learner within `learner_promotion_lag`.
   struct learner {
-    std::size_t close = 0;               ///< Groups that report it within `promotion_lag`.
+    std::size_t close = 0;               ///< Groups that report it within `learner_promotion_lag`.
     std::optional<time_point> run_since; ///< Start of the run. Unset: some group reports the learner as too far behind.
     std::uint64_t run = 0;               ///< Number of the run.
-    std::size_t confirmed = 0;           ///< Groups that have confirmed it after `stable_window`.
+    std::size_t confirmed = 0;           ///< Groups that have confirmed it after `learner_promotion_stable_window`.
   };
 
   enum class asked : std::uint8_t {

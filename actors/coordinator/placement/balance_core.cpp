@@ -27,7 +27,8 @@ void balance_core::answered(std::uint64_t number, const control_result& result) 
     // With these codes, the leader has tried, and the target did not take over. Other refusals concern the group only.
     if (result.code == status::proposal_timeout || result.code == status::replication_failed) {
       auto& target = avoided_[move->to];
-      target.until = now_ + back_off(options_.cooldown, 32 * options_.cooldown, target.failures++);
+      target.until =
+        now_ + back_off(options_.leader_balancer_cooldown, 32 * options_.leader_balancer_cooldown, target.failures++);
     }
   }
   start_transfers();
@@ -50,7 +51,7 @@ void balance_core::pump() {
   auto is_settled = [](const partition_info& partition) {
     return partition.placement.phase == placement_phase::settled;
   };
-  if (!options_.enabled || !drives() || map_->roster.members.size() < 2 || !is_stable()
+  if (!options_.enable_leader_balancer || !drives() || map_->roster.members.size() < 2 || !is_stable()
       || !std::ranges::all_of(map_->partitions, is_settled)) {
     calm_since_.reset();
     return end_round();
@@ -62,7 +63,7 @@ void balance_core::pump() {
   }
   if (now_ < next_round_ || requests_.size() > 0 || !moves_.empty())
     return;
-  next_round_ = now_ + options_.interval;
+  next_round_ = now_ + options_.leader_balancer_interval;
   is_asking_ = true;
   for (const auto& member : map_->roster.members)
     if (!member.maintenance)
@@ -75,7 +76,7 @@ void balance_core::end_round() {
     requests_.clear();
   reports_.clear();
   moves_.clear();
-  next_round_ = now_ + options_.interval;
+  next_round_ = now_ + options_.leader_balancer_interval;
 }
 
 /// The leaders know whether a successor has enough of the log. This plan only excludes nodes that must not lead.
@@ -107,7 +108,7 @@ void balance_core::plan() {
   std::set<partition_id> resting;
   for (const auto& [id, until] : rests_)
     resting.insert(id);
-  moves_ = plan_balance(nodes, view, resting, options_.plan);
+  moves_ = plan_balance(nodes, view, resting, {.moves_max = options_.leader_balancer_moves_max});
   std::ranges::reverse(moves_);
   counters_.planned += moves_.size();
   reports_.clear();
@@ -135,11 +136,11 @@ void balance_core::start_transfers() {
     moves_.pop_back();
     if (is_avoided(move.to))
       continue;
-    rests_[move.partition] = now_ + options_.cooldown;
+    rests_[move.partition] = now_ + options_.leader_balancer_cooldown;
     requests_.send(move, handover_request{move.partition, move.to});
   }
   if (moves_.empty() && requests_.size() == 0)
-    next_round_ = now_ + options_.interval;
+    next_round_ = now_ + options_.leader_balancer_interval;
 }
 
 bool balance_core::is_avoided(node_id id) const {

@@ -13,18 +13,15 @@
 
 #include <set>
 
-#include "actors/coordinator/placement/balance_planner.hpp"
 #include "actors/coordinator/duty.hpp"
+#include "actors/coordinator/placement/balance_planner.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
-struct balancer_options {
-  node_id self = {}; ///< This node, which always counts as alive.
-  bool enabled = true;
-  duration interval = std::chrono::seconds{10};
-  duration cooldown = std::chrono::seconds{60};
+struct balancer_options : coordinator_settings {
+  node_id self = {};             ///< This node, which always counts as alive.
   std::size_t transfers_max = 2; ///< Maximum number of transfers at a time.
-  balance_options plan = {};
 };
 
 /// Counters for logs and tests.

@@ -31,7 +31,7 @@ struct balance_options {
   double load_imbalance_max = 0.25;               ///< Tolerated difference in load, as a part of the mean.
   double load_difference_min = 100;               ///< Tolerated difference in load, in operations per second.
   duration led_for_min = std::chrono::seconds{5}; ///< Time for which a new leader stays.
-  std::size_t moves_max = 4;                      ///< Maximum number of transfers in one plan.
+  std::size_t moves_max = 0;                      ///< Maximum number of transfers in one plan.
 };
 
 struct leader_move {

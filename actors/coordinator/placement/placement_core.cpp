@@ -39,7 +39,7 @@ std::optional<time_point> placement_core::due() const noexcept {
   if (plan_is_old_)
     note(plan_not_before_);
   if (calm_since_)
-    note(*calm_since_ + options_.interval);
+    note(*calm_since_ + options_.replica_balancer_interval);
   return result;
 }
 
@@ -170,7 +170,7 @@ void placement_core::reported(const partition_info& partition, slot& changing, c
     return;
   }
   // Only `adding` has learners. In `switching`, the new voters are enough.
-  auto is_close = [&](node_id id) { return has_caught_up(report, id, options_.promotion_lag); };
+  auto is_close = [&](node_id id) { return has_caught_up(report, id, options_.learner_promotion_lag); };
   changing.is_reached = std::ranges::all_of(goal.learners, is_close);
   set_due(partition.id, changing, changing.is_reached ? now_ : now_ + options_.poll_interval);
 }
@@ -179,12 +179,12 @@ void placement_core::reported(const partition_info& partition, slot& changing, c
 
 void placement_core::plan() {
   auto balances = false;
-  if (!options_.balance || known_.empty() || !slots_.empty() || !is_stable()
+  if (!options_.enable_replica_balancer || known_.empty() || !slots_.empty() || !is_stable()
       || !map_->roster.in_maintenance().empty()) {
     calm_since_.reset();
   } else {
     calm_since_ = calm_since_.value_or(now_);
-    balances = now_ - *calm_since_ >= options_.interval;
+    balances = now_ - *calm_since_ >= options_.replica_balancer_interval;
   }
   if ((!plan_is_old_ && !balances) || now_ < plan_not_before_)
     return;
@@ -196,7 +196,7 @@ void placement_core::plan() {
   for (const auto& member : map_->roster.members)
     if (is_alive(member.id))
       alive.push_back(member.id);
-  for (auto& step : plan_placement(*map_, alive, {options_.moves_max, balances})) {
+  for (auto& step : plan_placement(*map_, alive, {options_.replica_moves_max, balances})) {
     if (planned_.contains(step.partition))
       continue;
     auto& changing = slots_[step.partition];

@@ -12,16 +12,13 @@
 
 #include "actors/coordinator/duty.hpp"
 #include "actors/replicated/map_command.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
-struct placement_options {
-  node_id self = {};                            ///< This node, which always counts as alive.
-  std::uint64_t promotion_lag = 10;             ///< Maximum number of missing entries of a learner that may vote.
-  bool balance = true;                          ///< True if replicas also move for an even distribution.
-  duration interval = std::chrono::seconds{30}; ///< Time without changes before such a move.
-  std::size_t moves_max = 4;                    ///< Maximum number of partitions that change at a time.
-  std::size_t requests_max = 32;                ///< Maximum number of open requests. A partition has at most one.
+struct placement_options : coordinator_settings {
+  node_id self = {};             ///< This node, which always counts as alive.
+  std::size_t requests_max = 32; ///< Maximum number of open requests. A partition has at most one.
   duration poll_interval = std::chrono::milliseconds{250}; ///< Pause between two questions for the lag of learners.
   duration backoff_min = std::chrono::milliseconds{50};
   duration backoff_max = std::chrono::seconds{1};

@@ -16,7 +16,7 @@ namespace kommander {
 struct placement_limits {
   /// Maximum number of partitions that change at a time, including present changes. Those without a live majority do
   /// not count.
-  std::size_t moves_max = 4;
+  std::size_t moves_max = 0;
   bool balance = false; ///< True if replicas also move for an even distribution.
 };
 

@@ -16,20 +16,17 @@
 #include "actors/coordinator/duty.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/operation_steps.hpp"
+#include "kommander/config.hpp"
 
 namespace kommander {
 
-struct coordinator_options {
-  std::uint64_t initial_partitions = 1;     ///< Partitions of a new cluster.
-  std::uint32_t replication_factor = 0;     ///< Replicas per partition of a new cluster. 0: one on every member.
-  std::vector<member_info> initial_members; ///< Members of a new cluster. Empty: this node does not create one.
-  std::uint64_t cluster = 0;                ///< Random id of a new cluster.
-  /// Maximum time without progress in fencing and copying under one leader. After it, the operation is rolled back.
-  duration operation_timeout = std::chrono::seconds{60};
-  std::uint64_t part_bytes = 512 * 1024; ///< Maximum size of an exported part, in bytes.
-  std::size_t copies_max = 4;            ///< Maximum number of operations that copy at a time. Others do not fence yet.
-  unsigned attempts_max = 5;             ///< Maximum number of attempts to copy under one leader.
-  std::size_t requests_max = 64;         ///< Maximum number of open requests. An operation has one or two.
+struct coordinator_options : coordinator_settings {
+  std::vector<member_info> initial_members = {}; ///< Members of a new cluster. Empty: this node does not create one.
+  std::uint64_t cluster = 0;                     ///< Random id of a new cluster.
+  std::uint64_t part_bytes = 512 * 1024;         ///< Maximum size of an exported part, in bytes.
+  std::size_t copies_max = 4;    ///< Maximum number of operations that copy at a time. Others do not fence yet.
+  unsigned attempts_max = 5;     ///< Maximum number of attempts to copy under one leader.
+  std::size_t requests_max = 64; ///< Maximum number of open requests. An operation has one or two.
   duration backoff_min = std::chrono::milliseconds{50};
   duration backoff_max = std::chrono::seconds{1};
 };

@@ -292,12 +292,14 @@ CAF_TEST(help is no failure and groups the options) {
   auto* end = std::get_if<server::early_end>(&result);
   CAF_REQUIRE(end != nullptr);
   CAF_CHECK_EQUAL(end->status, 0);
-  for (const auto* part : {"--initial-cluster", "\nSecurity:\n", "\nTiming:\n", "\n  Replication:\n    --inflight-"})
+  auto long_help = std::get<server::early_end>(parse({"--long-help"})).message;
+  for (const auto* part : {"--initial-cluster", "--long-help", "\nSecurity:\n", "\nTiming and limits:\n"})
     CAF_CHECK_NOT_EQUAL(end->message.find(part), std::string::npos);
-  const std::string explained = "Maximum unacknowledged appends";
-  CAF_CHECK_EQUAL(end->message.find(explained), std::string::npos);
-  result = parse({"--long-help"});
-  CAF_CHECK_NOT_EQUAL(std::get<server::early_end>(result).message.find(explained), std::string::npos);
+  for (const auto* part : {"\nAdvanced: storage:\n", "--inflight-messages-max", "Maximum unacknowledged appends"}) {
+    CAF_CHECK_EQUAL(end->message.find(part), std::string::npos);
+    CAF_CHECK_NOT_EQUAL(long_help.find(part), std::string::npos);
+  }
+  CAF_CHECK(long_help.find("--discovery-key-file") < long_help.find("\nAdvanced"));
 }
 
 // -- the configuration file -------------------------------------------------------------------------------------------

@@ -9,20 +9,17 @@
 #include <sstream>
 #include <string>
 
+#include "tests/support/text.hpp"
+
 namespace fs = std::filesystem;
 
 namespace {
 
-std::string content_of(const fs::path& path) {
-  std::ifstream in{path};
-  std::ostringstream out;
-  out << in.rdbuf();
-  return out.str();
-}
+using kommander::test::read_file;
 
 /// Returns the first code block of README.md in `language`.
 std::string readme_block(const std::string& language) {
-  auto text = content_of(fs::path{KOMMANDER_SOURCE_DIR} / "README.md");
+  auto text = read_file(fs::path{KOMMANDER_SOURCE_DIR} / "README.md");
   auto open = "\n```" + language + "\n";
   auto first = text.find(open);
   CAF_REQUIRE_NOT_EQUAL(first, std::string::npos);
@@ -45,7 +42,7 @@ public:
   std::string run(const std::string& command) {
     auto log = dir_ / "output.txt";
     auto status = std::system(("cd '" + path("run") + "' && " + command + " >'" + log.string() + "' 2>&1").c_str());
-    auto output = content_of(log);
+    auto output = read_file(log);
     CAF_MESSAGE(command << "\n" << output);
     CAF_REQUIRE_EQUAL(status, 0);
     return output;
@@ -74,7 +71,8 @@ void check_application(elsewhere& there) {
   auto output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 \n") != std::string::npos);
   auto help = there.run("'" + there.path("build/orders") + "' --help");
-  CAF_CHECK(help.find("\n  Elections:\n    heartbeat-interval ") != std::string::npos);
+  CAF_CHECK(help.find("\n  Timing and limits:\n    heartbeat-interval: ") != std::string::npos);
+  CAF_CHECK(help.find("inflight-messages-max") == std::string::npos);
   // A second start finds what the first one wrote.
   output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 42 \n") != std::string::npos);
@@ -103,13 +101,13 @@ CAF_TEST(a precompiled header follows a changed comment and is found again in th
   std::ofstream{there.path("run/user.cpp")} << "#include \"./point.hpp\"\n";
   auto checksum_with = [&](const std::string& comment) {
     std::ofstream{there.path("run/point.hpp")} << "#pragma once\nstruct point {}; // " << comment << "\n";
-    there.run("CCACHE_DIR=cache sh '" KOMMANDER_SOURCE_DIR "/cmake/compile_with_checksum.sh' " CXX_LAUNCHER
-              " '" CXX_COMPILER "' -I. -x c++-header -include all.hxx -MD -MF all.d -o all.hxx.gch -c all.cxx");
-    there.run("'" CXX_COMPILER "' -I. -include all.hxx -c user.cpp");
-    return content_of(there.path("run/all.hxx.gch.sum"));
+    fs::remove(there.path("run/all.hxx.gch")); // as in another checkout
+    there.run("CCACHE_DIR=cache " CXX_LAUNCHER " '" CXX_COMPILER
+              "' -I. -x c++-header -include all.hxx -MD -MF all.d -o all.hxx.gch -c all.cxx");
+    there.run("'" CXX_COMPILER "' -I. -include all.hxx -c user.cpp && md5sum all.hxx.gch >all.hxx.gch.sum");
+    return read_file(there.path("run/all.hxx.gch.sum"));
   };
   auto first = checksum_with("first");
-  fs::remove(there.path("run/all.hxx.gch")); // as in another checkout
   CAF_CHECK_NOT_EQUAL(checksum_with("second"), first);
   CAF_CHECK_EQUAL(checksum_with("first"), first);
 }

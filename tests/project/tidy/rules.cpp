@@ -28,7 +28,7 @@ std::string lines_with(const std::string& text, std::initializer_list<std::strin
   return found;
 }
 
-constexpr std::size_t file_lines_max = 600;
+constexpr std::size_t fields_max = 25;
 constexpr std::size_t function_lines_max = 70;
 constexpr std::size_t public_headers_max = 20;
 
@@ -184,12 +184,15 @@ complaints check_purity(const source_tree& tree) {
   return out;
 }
 
-complaints check_file_lengths(const source_tree& tree) {
+complaints check_fields(const source_tree& tree) {
   complaints out;
   for (const auto& [path, text] : tree) {
-    auto lines = lines_of(text).size();
-    if (is_cpp(path) && lines > file_lines_max)
-      out.push_back(path + " has " + std::to_string(lines) + " lines; at most 600, so it has two jobs to part");
+    if (!is_cpp(path))
+      continue;
+    for (const auto& x : classes_of(text))
+      if (x.has_state && x.fields > fields_max && text.find("has many fields, because ") == std::string::npos)
+        out.push_back(path + ":" + std::to_string(x.line) + ": " + x.name + " has " + std::to_string(x.fields)
+                      + " fields; at most 25, so move a job with its state into a class of its own");
   }
   return out;
 }
@@ -246,11 +249,16 @@ complaints check_language(const source_tree& tree, std::size_t code_max) {
   return out;
 }
 
-std::string with_settings(const std::string& reference) {
-  std::string table = "| name | values | default | meaning |\n|---|---|---|---|\n";
-  for (const auto& x : kommander::all_settings())
-    table +=
-      "| `" + std::string{x.name} + "` | " + x.accepted() + " | " + x.value({}) + " | " + std::string{x.text} + " |\n";
+std::string with_settings(const std::string& reference, bool advanced) {
+  std::string table;
+  for (const auto& group : kommander::setting_groups()) {
+    if (group.is_advanced() != advanced)
+      continue;
+    table += "\n## " + std::string{group.title} + "\n\n| name | values | default | meaning |\n|---|---|---|---|\n";
+    for (const auto& x : group.settings)
+      table += "| `" + std::string{x.name} + "` | " + x.accepted() + " | " + x.value({}) + " | " + std::string{x.text}
+               + " |\n";
+  }
   const std::string first = "<!-- settings -->\n";
   auto begin = reference.find(first) + first.size();
   return reference.substr(0, begin) + table + reference.substr(reference.find("<!-- end of settings -->"));
@@ -258,11 +266,11 @@ std::string with_settings(const std::string& reference) {
 
 complaints check_settings(const source_tree& tree) {
   complaints out;
-  const std::string reference = "include/reference/settings.md";
-  if (with_settings(tree.at(reference)) != tree.at(reference))
-    out.push_back(reference
-                  + " has another table of settings than actors/common/config.cpp; KOMMANDER_UPDATE=1 sh "
-                    "tests/run.sh tidy writes it");
+  for (const auto& [reference, advanced] : pages_of_settings)
+    if (with_settings(tree.at(reference), advanced) != tree.at(reference))
+      out.push_back(reference
+                    + " has another table of settings than actors/common/config.cpp; KOMMANDER_UPDATE=1 sh "
+                      "tests/run.sh tidy writes it");
   static const std::regex members{
     R"(\n  (?!static|friend|return|using)[\w:<>]+ (\w+(?:, \w+)*)( =\s[^;()]*|\{[^;]*\})?;)"};
   static const std::regex member{R"(\w+)"};
@@ -271,13 +279,15 @@ complaints check_settings(const source_tree& tree) {
     known.insert(x.name);
   const std::string config = "include/kommander/config.hpp";
   const auto& text = tree.at(config);
-  for (std::string type : {"security_config", "raft_config"}) {
-    auto begin = text.find("struct " + type + " {");
+  // All structs up to raft_config are its parts.
+  auto last = text.find("\nstruct raft_config");
+  for (auto begin = text.find("\nstruct "); begin <= last; begin = text.find("\nstruct ", begin + 1)) {
     auto code = text.substr(begin, text.find("\n};", begin) - begin);
     for (std::sregex_iterator i{code.begin(), code.end(), members}, end; i != end; ++i) {
       auto names = (*i)[1].str();
       for (std::sregex_iterator j{names.begin(), names.end(), member}; j != end; ++j)
-        if (auto name = (type == "security_config" ? "security." : "") + j->str(); !known.contains(name))
+        if (auto name = (code.starts_with("\nstruct security_config") ? "security." : "") + j->str();
+            !known.contains(name))
           out.push_back(config + " has the member " + name + ", which the table in actors/common/config.cpp lacks");
     }
   }
@@ -312,6 +322,21 @@ complaints check_caf_spellings(const source_tree& tree) {
           "test_coordinator", "binary_serializer", "binary_deserializer", "@<>", "mail("})
       if (text.find(word) != std::string::npos)
         out.push_back(path + " uses " + word + ", which depends on the generation of CAF; see caf_compat.hpp");
+  }
+  return out;
+}
+
+complaints check_caf_internals(const source_tree& tree) {
+  static const std::regex exempt{R"(^(actors/caf|include/kommander/detail/caf|net/middleman|tests)/)"};
+  complaints out;
+  for (const auto& [path, text] : tree) {
+    if (!is_cpp(path) || std::regex_search(path, exempt))
+      continue;
+    for (const auto* word : {"caf::detail", "<caf/detail/", "caf::io::network", "caf::io::basp", "caf::io::scribe",
+                             "->enqueue(", "mailbox()", "mailbox_element", "new_request_id", "caf::resumable",
+                             "getf(", "abstract_actor", "execution_context"})
+      if (text.find(word) != std::string::npos)
+        out.push_back(path + " uses " + word + ", which is private to CAF; see actors/caf/internals.md");
   }
   return out;
 }

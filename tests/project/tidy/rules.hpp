@@ -26,8 +26,8 @@ complaints check_includes(const source_tree& tree);
 /// Cores, and all that they include, know no CAF, thread, clock, random source, file or socket.
 complaints check_purity(const source_tree& tree);
 
-/// No file is longer than 600 lines.
-complaints check_file_lengths(const source_tree& tree);
+/// No class has more than 25 fields, unless its comment says that it "has many fields, because …".
+complaints check_fields(const source_tree& tree);
 
 /// No function is longer than 70 lines, unless a line in or right above it says `// A long function, because <reason>`.
 complaints check_function_lengths(const source_tree& tree);
@@ -39,8 +39,12 @@ complaints check_words(const source_tree& tree);
 /// `code_max` in all code and its comments. The count may only fall.
 complaints check_language(const source_tree& tree, std::size_t code_max);
 
-/// Returns the reference, include/reference/settings.md, with the table of settings that the library yields.
-std::string with_settings(const std::string& reference);
+/// The pages with generated tables of settings. True: the page has the advanced ones.
+inline const std::map<std::string, bool> pages_of_settings{{"include/reference/settings.md", false},
+                                                           {"include/reference/advanced-settings.md", true}};
+
+/// Returns such a page with the tables that the library yields.
+std::string with_settings(const std::string& reference, bool advanced);
 
 /// The reference has this table, and the table has all members of `raft_config`.
 complaints check_settings(const source_tree& tree);
@@ -50,6 +54,9 @@ complaints check_headers(const source_tree& tree);
 
 /// Only the files of a generation of CAF use its spellings, or ask for its version.
 complaints check_caf_spellings(const source_tree& tree);
+
+/// Only actors/caf/, its headers in detail/caf/, and net/middleman/ use what is private to CAF.
+complaints check_caf_internals(const source_tree& tree);
 
 /// Each local message has its own type id. CAF 1.x ends the process otherwise, and CAF 0.17 does not notice.
 complaints check_message_ids(const source_tree& tree);

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/support/linearizability/checker.hpp"
 #include "tests/sim/checker/violation.hpp"
 #include "tests/sim/trace.hpp"
+#include "tests/support/linearizability/checker.hpp"
 
 namespace kommander::sim {
 
@@ -180,7 +180,7 @@ void checker::told_time(node_id node, partition_id partition, time_point now) {
     return;
   const auto& oldest = *book_.find(x.waiting.front());
   auto steers = oldest.kind == request_kind::transfer || oldest.kind == request_kind::step_down;
-  auto limit = steers ? plan_.core.election_timeout_max : plan_.core.proposal_timeout;
+  auto limit = steers ? plan_.core.end_election_timeout : plan_.core.proposal_timeout;
   named(node, partition, [&] { require(oldest.asked + limit > now, "a caller waits longer than its time-out"); });
 }
 

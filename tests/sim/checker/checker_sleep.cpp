@@ -26,7 +26,7 @@ void checker::sleeps(node_id node, partition_id partition, const raft_core& core
 
 void checker::check_sleep(const view& x, const raft_core& core) const {
   auto last = core.log().last();
-  require(plan_.core.quiescence, "sleeps although it was told not to");
+  require(plan_.core.enable_quiescence, "sleeps although it was told not to");
   require(core.commit_index() == last && core.durable_index() == last, "sleeps with a log that is not settled");
   require(core.waiting_proposals() == 0 && core.waiting_reads() == 0, "is quiescent with waiting callers");
   require(core.next_deadline() == time_point::max(), "sleeps and yet wants to be told the time");

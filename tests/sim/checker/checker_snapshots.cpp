@@ -78,12 +78,12 @@ void checker::check_compact(const view& x, node_id node, partition_id partition,
 }
 
 void checker::check_snapshots(view& x, const raft_core& core, const raft_output& out) const {
-  const auto& limits = plan_.core.snapshots;
-  require(core.snapshots_sent().size() <= limits.sessions_max, "too many snapshots are sent");
+  const auto& limits = plan_.core;
+  require(core.snapshots_sent().size() <= limits.snapshot_sessions_max, "too many snapshots are sent");
   require(core.is_leader() || core.snapshots_sent().size() == 0, "sends snapshots although it does not lead");
   require(core.log().boundary().index <= core.applied_index(), "the log begins after what is applied");
   for (const auto& each : out.snapshot_reads)
-    require(each.bytes_max <= limits.chunk_bytes, "too much of a snapshot is asked for");
+    require(each.bytes_max <= limits.snapshot_chunk_bytes, "too much of a snapshot is asked for");
   for (const auto& each : out.snapshot_writes) {
     require(!x.importing, "a part of a snapshot is stored while one is imported");
     x.importing = each.last;
@@ -95,7 +95,7 @@ void checker::check_message(const raft_message& message, const snapshot_chunk& c
   history.leads(message.from, message.term);
   if (chunk.position.index > history.committed() || history.commit_at(chunk.position.index).term != chunk.position.term)
     throw violation{"it does not end with a committed entry"};
-  if (chunk.data.size() > plan_.core.snapshots.chunk_bytes)
+  if (chunk.data.size() > plan_.core.snapshot_chunk_bytes)
     throw violation{"too many bytes in one chunk"};
 }
 

@@ -90,7 +90,8 @@ void roster_facts::mark(replica_key x) {
 /// Returns true for replicas that existed from the beginning, without a request.
 bool roster_facts::is_near(replica_key x) const {
   auto found = marks_.find(x);
-  return found == marks_.end() || groups_.reached(x.second, x.first) + plan_.members.promotion_lag >= found->second;
+  return found == marks_.end()
+         || groups_.reached(x.second, x.first) + plan_.members.learner_promotion_lag >= found->second;
 }
 
 // -- replicas -------------------------------------------------------------------------------------------------------

@@ -66,7 +66,7 @@ cluster::cluster()
 void cluster::add(raft_core_options options, const start_setup& setup, disk content) {
   auto node = options.self;
   if (members_.contains(node))
-    throw script_error("node " + to_string(node) + " already exists");
+    throw story_error("node " + to_string(node) + " already exists");
   auto& m = members_[node];
   m.options = std::move(options);
   m.seed = setup.seed;
@@ -92,14 +92,14 @@ void cluster::crash(node_id node, std::size_t kept) {
 void cluster::restart(node_id node, log_index applied) {
   auto& m = at(node);
   if (m.core)
-    throw script_error("node " + to_string(node) + " is running");
+    throw story_error("node " + to_string(node) + " is running");
   start(node, m, applied);
 }
 
 disk& cluster::disk_of_crashed(node_id node) {
   auto& m = at(node);
   if (m.core)
-    throw script_error("node " + to_string(node) + " is running");
+    throw story_error("node " + to_string(node) + " is running");
   return m.disk;
 }
 
@@ -132,14 +132,14 @@ std::vector<node_id> cluster::nodes() const {
 cluster::member& cluster::at(node_id node) {
   auto i = members_.find(node);
   if (i == members_.end())
-    throw script_error("there is no node " + to_string(node));
+    throw story_error("there is no node " + to_string(node));
   return i->second;
 }
 
 raft_core& cluster::core_at(node_id node) {
   auto& m = at(node);
   if (!m.core)
-    throw script_error("node " + to_string(node) + " is down");
+    throw story_error("node " + to_string(node) + " is down");
   return *m.core;
 }
 
@@ -181,7 +181,7 @@ void cluster::jump(node_id node, duration span) {
 void cluster::time_out(node_id node) {
   auto& core = core_at(node);
   auto& m = at(node);
-  auto limit = 2 * m.options.election_timeout_max;
+  auto limit = 2 * m.options.end_election_timeout;
   m.campaigned = false;
   auto role = core.role().index();
   auto term = core.current_term();
@@ -220,7 +220,7 @@ std::vector<raft_message> cluster::take_matching(const message_filter& filter) {
 void cluster::deliver(const message_filter& filter, bool reversed) {
   auto messages = take_matching(filter);
   if (messages.empty())
-    throw script_error("no such message is in flight");
+    throw story_error("no such message is in flight");
   if (reversed)
     std::reverse(messages.begin(), messages.end());
   for (const auto& x : messages)
@@ -256,7 +256,7 @@ void cluster::deliver_one(const raft_message& message) {
 void cluster::drop(const message_filter& filter) {
   auto dropped = take_matching(filter);
   if (dropped.empty())
-    throw script_error("no such message is in flight");
+    throw story_error("no such message is in flight");
   for (const auto& x : dropped)
     say_detail(to_string(x.from) + "->" + to_string(x.to) + " " + kind_of(x) + " is lost");
 }
@@ -266,7 +266,7 @@ void cluster::duplicate(const message_filter& filter) {
   std::copy_if(wire_.begin(), wire_.end(), std::back_inserter(copies),
                [&filter](const raft_message& x) { return filter.matches(x); });
   if (copies.empty())
-    throw script_error("no such message is in flight");
+    throw story_error("no such message is in flight");
   wire_.insert(wire_.end(), copies.begin(), copies.end());
 }
 
@@ -319,7 +319,7 @@ void cluster::complete(node_id node, work what, std::size_t count) {
   core_at(node);
   for (; count > 0; --count)
     if (!complete_one(m, what))
-      throw script_error("node " + to_string(node) + " has no further held operation of this kind");
+      throw story_error("node " + to_string(node) + " has no further held operation of this kind");
   pump(node);
 }
 
@@ -556,7 +556,7 @@ void cluster::show_log(node_id node) {
 void cluster::show_peers(node_id node) {
   const auto* lead = std::get_if<leader>(&core_at(node).role());
   if (lead == nullptr)
-    throw script_error("node " + to_string(node) + " does not lead");
+    throw story_error("node " + to_string(node) + " does not lead");
   constexpr std::array mode_names{"probe", "replicate", "snapshot"};
   for (const auto& [peer, x] : lead->peers)
     say(to_string(node) + " sees " + to_string(peer) + ": " + mode_names.at(static_cast<std::size_t>(x.mode()))

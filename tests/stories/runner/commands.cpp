@@ -9,7 +9,7 @@ namespace kommander::stories {
 
 namespace {
 
-constexpr partition_id script_partition{1};
+constexpr partition_id story_partition{1};
 using word_list = std::vector<std::string>;
 
 /// Arguments of a command.
@@ -25,7 +25,7 @@ public:
 
   std::string next(std::string_view what) {
     if (empty())
-      throw script_error("the command needs " + std::string{what});
+      throw story_error("the command needs " + std::string{what});
     return words_[position_++];
   }
 
@@ -52,7 +52,7 @@ public:
 
   void expect_empty() const {
     if (!empty())
-      throw script_error("the command does not take \"" + words_[position_] + "\"");
+      throw story_error("the command does not take \"" + words_[position_] + "\"");
   }
 
 private:
@@ -69,9 +69,16 @@ struct node_setup {
   disk content;
 };
 
+std::chrono::milliseconds setting_of(std::string_view text) {
+  auto time = std::chrono::duration_cast<std::chrono::milliseconds>(time_of(text));
+  if (time != time_of(text))
+    throw story_error("a setting has whole milliseconds, not " + std::string{text});
+  return time;
+}
+
 bool is_on(std::string_view text) {
   if (text != "on" && text != "off")
-    throw script_error("say on or off, not " + std::string{text});
+    throw story_error("say on or off, not " + std::string{text});
   return text == "on";
 }
 
@@ -104,15 +111,15 @@ void set_option(node_setup& setup, const std::string& name, const std::string& v
     {"applied", [&] { setup.start.applied = log_index{number()}; }},
     {"verify", [&] { setup.start.verifies = is_on(value); }},
     {"gather", [&] { setup.start.gathers = is_on(value); }},
-    {"pre_vote", [&] { options.pre_vote = is_on(value); }},
-    {"check_quorum", [&] { options.check_quorum = is_on(value); }},
-    {"heartbeat", [&] { options.heartbeat_interval = time_of(value); }},
+    {"pre_vote", [&] { options.enable_pre_vote = is_on(value); }},
+    {"check_quorum", [&] { options.enable_check_quorum = is_on(value); }},
+    {"heartbeat", [&] { options.heartbeat_interval = setting_of(value); }},
     {"election",
      [&] {
-       options.election_timeout_min = time_of(value.substr(0, value.find("..")));
-       options.election_timeout_max = time_of(value.substr(value.find("..") + 2));
+       options.start_election_timeout = setting_of(value.substr(0, value.find("..")));
+       options.end_election_timeout = setting_of(value.substr(value.find("..") + 2));
      }},
-    {"proposal_timeout", [&] { options.proposal_timeout = time_of(value); }},
+    {"proposal_timeout", [&] { options.proposal_timeout = setting_of(value); }},
     {"queue", [&] { options.proposal_queue_entries_max = number(); }},
     {"queue_bytes", [&] { options.proposal_queue_bytes_max = number(); }},
     {"inflight", [&] { options.inflight_messages_max = number(); }},
@@ -125,26 +132,28 @@ void set_option(node_setup& setup, const std::string& name, const std::string& v
     {"reads", [&] { options.waiting_reads_max = number(); }},
     {"sleep_after",
      [&] {
-       options.quiescence = true;
-       options.quiesce_after = time_of(value);
+       options.enable_quiescence = true;
+       options.quiesce_after = setting_of(value);
      }},
-    {"snapshot_chunk", [&] { options.snapshots.chunk_bytes = number(); }},
-    {"snapshot_timeout", [&] { options.snapshots.step_timeout = time_of(value); }},
-    {"snapshot_sessions", [&] { options.snapshots.sessions_max = number(); }},
+    {"snapshot_chunk", [&] { options.snapshot_chunk_bytes = number(); }},
+    {"snapshot_timeout", [&] { options.snapshot_step_timeout = setting_of(value); }},
+    {"snapshot_sessions", [&] { options.snapshot_sessions_max = number(); }},
   };
   auto i = setters.find(name);
   if (i == setters.end())
-    throw script_error("a node has no option " + name);
+    throw story_error("a node has no option " + name);
   i->second();
 }
 
 /// `nodes 1 2 3 [option=value …]`: all are voters unless `voters=` says otherwise.
 void add_nodes(cluster& target, arguments& args) {
   node_setup setup;
-  setup.options.partition = script_partition;
+  setup.options.partition = story_partition;
+  setup.options.enable_quiescence = false;
+  setup.options.snapshot_sessions_max = 2;
   setup.options.heartbeat_interval = std::chrono::milliseconds{100};
-  setup.options.election_timeout_min = std::chrono::milliseconds{1000};
-  setup.options.election_timeout_max = std::chrono::milliseconds{2000};
+  setup.options.start_election_timeout = std::chrono::milliseconds{1000};
+  setup.options.end_election_timeout = std::chrono::milliseconds{2000};
   std::vector<node_id> nodes;
   std::vector<std::pair<std::string, std::string>> chosen;
   for (const auto& word : args.rest()) {
@@ -158,7 +167,7 @@ void add_nodes(cluster& target, arguments& args) {
   for (const auto& [name, value] : chosen)
     set_option(setup, name, value);
   if (setup.content.last() < setup.content.commit)
-    throw script_error("commit lies above the log");
+    throw story_error("commit lies above the log");
   for (auto node : nodes) {
     setup.options.self = node;
     auto start = setup.start;
@@ -212,7 +221,7 @@ work work_of(std::string_view text) {
     return work::reads;
   if (text == "snapshots")
     return work::snapshots;
-  throw script_error("hold writes, applies, reads or snapshots, not " + std::string{text});
+  throw story_error("hold writes, applies, reads or snapshots, not " + std::string{text});
 }
 
 void complete(cluster& target, arguments& args, work what) {
@@ -324,7 +333,7 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
     {"settle", [](cluster& c, arguments&) { c.settle(); }},
     {"drop", [](cluster& c, arguments& a) { c.drop(filter_of(a)); }},
     {"duplicate", [](cluster& c, arguments& a) { c.duplicate(filter_of(a)); }},
-    {"send", [](cluster& c, arguments& a) { c.inject(message_of(a.rest(), script_partition)); }},
+    {"send", [](cluster& c, arguments& a) { c.inject(message_of(a.rest(), story_partition)); }},
     {"messages", [](cluster& c, arguments& a) { c.show_messages(filter_of(a)); }},
     {"delay", [](cluster& c, arguments& a) { c.hold(filter_of(a)); }},
     {"lose", lose},
@@ -354,21 +363,21 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
        auto node = a.next_node();
        c.set_stalled(node, a.take_flag("stalled"));
        if (!a.empty() && a.next("stalled or well") != "well")
-         throw script_error("a disk is stalled or well");
+         throw story_error("a disk is stalled or well");
      }},
     {"machine",
      [](cluster& c, arguments& a) {
        auto node = a.next_node();
        c.set_hanging(node, a.take_flag("hangs"));
        if (!a.empty() && a.next("hangs or answers") != "answers")
-         throw script_error("a state machine hangs or answers");
+         throw story_error("a state machine hangs or answers");
      }},
     {"node",
      [](cluster& c, arguments& a) {
        auto node = a.next_node();
        c.set_full(node, a.take_flag("full"));
        if (!a.empty() && a.next("full or free") != "free")
-         throw script_error("a node is full or free");
+         throw story_error("a node is full or free");
      }},
     {"exports",
      [](cluster& c, arguments& a) {
@@ -407,7 +416,7 @@ std::vector<std::string> run_command(cluster& target, std::string_view line) {
   auto name = args.next("a name");
   auto i = commands().find(name);
   if (i == commands().end())
-    throw script_error("there is no command " + name);
+    throw story_error("there is no command " + name);
   target.set_detail(shown);
   i->second(target, args);
   args.expect_empty();

@@ -1,6 +1,5 @@
 /// Rules of raft_config::validate, as tables of changes and error messages.
 #include "kommander/config.hpp"
-#include "kommander/detail/setting_groups.hpp"
 
 #define CAF_SUITE config
 #include <caf/test/unit_test.hpp>
@@ -389,21 +388,22 @@ CAF_TEST(members have a name or a number) {
 }
 
 CAF_TEST(each setting is in one group and has an option of its own) {
-  auto next = all_settings().begin();
   std::set<std::string> options;
-  for (const auto& group : detail::setting_groups()) {
+  for (const auto& group : setting_groups()) {
     CAF_CHECK(!group.settings.empty());
-    CAF_CHECK(group.settings.begin() == next);
-    next = group.settings.end();
     for (const auto& x : group.settings)
-      CAF_CHECK(options.insert(detail::option_name(x)).second);
+      CAF_CHECK(options.insert(x.option()).second);
   }
-  CAF_CHECK(next == all_settings().end());
+  CAF_CHECK(options.size() == all_settings().size());
+  for (const auto& x : all_settings())
+    CAF_CHECK(options.contains(x.option()));
 }
 
-CAF_TEST(the names of settings are listed by group without those that are hidden) {
-  auto text = detail::setting_names([](const setting_info& x) {
-    return x.name == "port" || x.name == "log_level" ? "--" + std::string{x.name} : std::string{};
-  });
-  CAF_CHECK_EQUAL(text, "  Node and cluster:\n    --port\n  Log lines:\n    --log_level\n");
+CAF_TEST(few settings are for users and they come before the advanced ones) {
+  auto groups = setting_groups();
+  CAF_CHECK(std::ranges::is_sorted(groups, {}, &setting_group::is_advanced));
+  std::size_t count = 0;
+  for (const auto& group : groups)
+    count += group.is_advanced() ? 0 : group.settings.size();
+  CAF_CHECK(count > 0 && count <= 35);
 }

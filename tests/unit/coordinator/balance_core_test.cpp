@@ -15,7 +15,7 @@ namespace {
 
 /// Node 1 leads partition 0 and balances three live voters. Each test sets the leaders of the other partitions.
 struct stage {
-  explicit stage(balancer_options options = {}) : core{with_self(options)} {
+  explicit stage(coordinator_settings settings = {.leader_balancer_moves_max = 4}) : core{{settings, node_id{1}}} {
     map.version = map_version{1};
     map.roster.version = roster_version{1};
     for (std::uint64_t i = 1; i <= 3; ++i) {
@@ -26,11 +26,6 @@ struct stage {
     show_map();
     show_view();
     core.leads(raft_term{1});
-  }
-
-  static balancer_options with_self(balancer_options x) {
-    x.self = node_id{1};
-    return x;
   }
 
   void show_map() {
@@ -109,7 +104,7 @@ struct stage {
 } // namespace
 
 CAF_TEST(leaders on one node are spread over all a few at a time) {
-  stage x{{.plan = {.moves_max = 4}}};
+  stage x{{.leader_balancer_moves_max = 4}};
   x.lead(1, 1, 12);
   CAF_CHECK_EQUAL(x.pass(seconds{9}), ""); // calm for too short a time
   CAF_CHECK_EQUAL(x.questions, 0u);
@@ -126,7 +121,7 @@ CAF_TEST(leaders on one node are spread over all a few at a time) {
 }
 
 CAF_TEST(leaders move only to replicas and only while no replica moves) {
-  stage x{{.plan = {.moves_max = 100}}};
+  stage x{{.leader_balancer_moves_max = 100}};
   for (std::uint64_t i = 1; i <= 12; ++i) {
     partition_info p;
     p.id = partition_id{i};
@@ -304,7 +299,7 @@ CAF_TEST(a preferred leader that fails gets few further requests) {
 }
 
 CAF_TEST(after a refusal a partition rests and others follow) {
-  stage x{{.plan = {.moves_max = 4}}};
+  stage x{{.leader_balancer_moves_max = 4}};
   x.lead(1, 1, 12);
   x.outcome = status::errored;
   auto first = x.pass(seconds{10});
@@ -323,7 +318,7 @@ CAF_TEST(a node sends no requests if it does not lead or the balancer is disable
   CAF_CHECK(!x.core.due());
   x.core.leads(raft_term{2});
   CAF_CHECK(x.core.due() == x.now + seconds{10});
-  stage off{{.enabled = false}};
+  stage off{{.enable_leader_balancer = false}};
   off.lead(1, 1, 12);
   CAF_CHECK_EQUAL(off.pass(seconds{60}), "");
   stage alone;

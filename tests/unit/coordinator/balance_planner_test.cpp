@@ -10,6 +10,8 @@ using namespace kommander;
 
 namespace {
 
+constexpr balance_options four_moves{.moves_max = 4};
+
 const std::vector<node_id> three{node_id{1}, node_id{2}, node_id{3}};
 
 /// Adds `count` partitions from id `first` with this leader. The two other nodes could lead them as well.
@@ -53,10 +55,10 @@ CAF_TEST(leaders on one node are spread over all in few passes) {
   auto view = shares(30, 0, 0);
   std::size_t passes = 0;
   for (;; ++passes) {
-    auto plan = plan_balance(three, view, {}, {});
+    auto plan = plan_balance(three, view, {}, four_moves);
     if (plan.empty())
       break;
-    CAF_CHECK(plan.size() <= balance_options{}.moves_max);
+    CAF_CHECK(plan.size() <= four_moves.moves_max);
     carry_out(view, plan);
   }
   CAF_CHECK_EQUAL(passes, 5u);
@@ -65,16 +67,16 @@ CAF_TEST(leaders on one node are spread over all in few passes) {
 }
 
 CAF_TEST(nearly equal numbers of leaders stay as they are) {
-  CAF_CHECK(plan_balance(three, shares(11, 10, 9), {}, {}).empty());
-  CAF_CHECK(!plan_balance(three, shares(12, 10, 8), {}, {}).empty());
+  CAF_CHECK(plan_balance(three, shares(11, 10, 9), {}, four_moves).empty());
+  CAF_CHECK(!plan_balance(three, shares(12, 10, 8), {}, four_moves).empty());
 }
 
 CAF_TEST(without the report of a node nothing is planned) {
   auto view = shares(30, 0, 0);
   view.erase(node_id{3});
-  CAF_CHECK(plan_balance(three, view, {}, {}).empty());
-  CAF_CHECK(!plan_balance({node_id{1}, node_id{2}}, view, {}, {}).empty());
-  CAF_CHECK(plan_balance({node_id{1}}, view, {}, {}).empty());
+  CAF_CHECK(plan_balance(three, view, {}, four_moves).empty());
+  CAF_CHECK(!plan_balance({node_id{1}, node_id{2}}, view, {}, four_moves).empty());
+  CAF_CHECK(plan_balance({node_id{1}}, view, {}, four_moves).empty());
 }
 
 CAF_TEST(no leader moves to a node that does not follow closely or is not alive) {
@@ -84,11 +86,11 @@ CAF_TEST(no leader moves to a node that does not follow closely or is not alive)
   view[node_id{3}];
   for (auto& x : view[node_id{1}])
     x.successors = {node_id{3}};
-  for (const auto& x : plan_balance(three, view, {}, {}))
+  for (const auto& x : plan_balance(three, view, {}, four_moves))
     CAF_CHECK_EQUAL(x.to, node_id{3});
   for (auto& x : view[node_id{1}])
     x.successors = {node_id{4}};
-  CAF_CHECK(plan_balance(three, view, {}, {}).empty());
+  CAF_CHECK(plan_balance(three, view, {}, four_moves).empty());
 }
 
 CAF_TEST(new leaders and resting partitions stay) {
@@ -99,7 +101,7 @@ CAF_TEST(new leaders and resting partitions stay) {
   for (auto& x : view[node_id{1}])
     if (x.partition >= partition_id{109})
       x.led_for = std::chrono::seconds{1};
-  for (const auto& x : plan_balance(three, view, resting, {}))
+  for (const auto& x : plan_balance(three, view, resting, four_moves))
     CAF_CHECK(x.partition >= partition_id{106} && x.partition < partition_id{109});
 }
 
@@ -108,14 +110,14 @@ CAF_TEST(with equal numbers of leaders the plan balances the load) {
   lead(view, 1, 100, 4, 1000);
   lead(view, 2, 200, 4, 10);
   lead(view, 3, 300, 4, 10);
-  auto plan = plan_balance(three, view, {}, {});
+  auto plan = plan_balance(three, view, {}, four_moves);
   CAF_REQUIRE(!plan.empty());
   CAF_CHECK_EQUAL(plan.front().from, node_id{1});
   leaders_view even;
   lead(even, 1, 100, 4, 110);
   lead(even, 2, 200, 4, 100);
   lead(even, 3, 300, 4, 95);
-  CAF_CHECK(plan_balance(three, even, {}, {}).empty());
+  CAF_CHECK(plan_balance(three, even, {}, four_moves).empty());
 }
 
 CAF_TEST(repeated plans come to an end with any load) {
@@ -129,7 +131,7 @@ CAF_TEST(repeated plans come to an end with any load) {
     }
     std::size_t passes = 0;
     for (; passes < 60; ++passes) {
-      auto plan = plan_balance(three, view, {}, {});
+      auto plan = plan_balance(three, view, {}, four_moves);
       if (plan.empty())
         break;
       carry_out(view, plan);

@@ -177,7 +177,7 @@ CAF_TEST(a member is evicted only if a majority of the others is alive) {
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "");
   x.believe(5, liveness::alive);
   CAF_CHECK_EQUAL(x.run(seconds{2}, seconds{1}), "evict 3, remove 3, evict 4, remove 4");
-  stage two{1, 2, {.self = {}, .voters_min = 1}};
+  stage two{1, 2, {{.eviction_voters_min = 1}}};
   two.lead();
   two.grant_all();
   two.believe(2, liveness::dead);
@@ -203,7 +203,7 @@ CAF_TEST(a dead voter stays while too few would remain and goes when a new node 
 }
 
 CAF_TEST(other dead voters do not count for the minimum) {
-  stage x{1, 6, {.self = {}, .voters_min = 5}};
+  stage x{1, 6, {{.eviction_voters_min = 5}}};
   x.lead();
   x.grant_all();
   x.believe(5, liveness::dead);
@@ -229,7 +229,7 @@ CAF_TEST(no member is evicted without leadership or without a grace) {
   CAF_CHECK_EQUAL(x.run(grace * 2, seconds{1}), "");
   CAF_CHECK(!x.core.is_busy());
   membership_options options;
-  options.eviction_grace = {};
+  options.dead_member_eviction_grace = {};
   stage never{1, 3, options};
   never.lead();
   never.grant_all();

@@ -31,14 +31,14 @@ model_roster::model_roster(std::uint64_t seed) : random_{seed, 23} {
   unrest_ = random_.chance(0.2) ? 0 : random_.log_uniform(0.0005, 0.02);
   crashes_ = random_.chance(0.2) ? 0 : random_.log_uniform(0.0001, 0.002);
   options_.requests_max = random_.log_between(1, 64);
-  options_.stable_window = std::chrono::milliseconds{random_.between(0, 1000)};
-  options_.eviction_grace = std::chrono::milliseconds{random_.chance(0.1) ? 0 : random_.between(500, 3000)};
-  options_.voters_min = 1; // a dead member must not stay for good
-  options_.probe_timeout = options_.eviction_grace / 4;
+  options_.learner_promotion_stable_window = std::chrono::milliseconds{random_.between(0, 1000)};
+  options_.dead_member_eviction_grace = std::chrono::milliseconds{random_.chance(0.1) ? 0 : random_.between(500, 3000)};
+  options_.eviction_voters_min = 1; // a dead member must not stay for good
+  options_.probe_timeout = duration{options_.dead_member_eviction_grace} / 4;
   placement_.requests_max = random_.log_between(1, 32);
-  placement_.moves_max = random_.between(1, 4);
-  placement_.interval = std::chrono::milliseconds{random_.between(200, 2000)};
-  placement_.balance = random_.chance(0.8);
+  placement_.replica_moves_max = random_.between(1, 4);
+  placement_.replica_balancer_interval = std::chrono::milliseconds{random_.between(200, 2000)};
+  placement_.enable_replica_balancer = random_.chance(0.8);
   for (std::uint64_t i = 1; i <= nodes_max; ++i)
     start(node_id{i});
   groups_[system_partition].now.voters = {};

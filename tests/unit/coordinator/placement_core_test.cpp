@@ -134,7 +134,7 @@ CAF_TEST(partitions with a replica on each member need no requests) {
 }
 
 CAF_TEST(each leader checks each settled group once) {
-  stage x{3, 2, 2, {.balance = false}};
+  stage x{3, 2, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2, 2: 1 3");
   x.reached("1: 1 2");
@@ -148,7 +148,7 @@ CAF_TEST(each leader checks each settled group once) {
 }
 
 CAF_TEST(a group with other members is asked again) {
-  stage x{3, 1, 2, {.balance = false}};
+  stage x{3, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2");
   x.refused("1: 1 2");
@@ -159,7 +159,7 @@ CAF_TEST(a group with other members is asked again) {
 }
 
 CAF_TEST(replicas move when the new nodes have caught up) {
-  stage x{4, 1, 2, {.promotion_lag = 10, .balance = false}};
+  stage x{4, 1, 2, {{.learner_promotion_lag = 10, .enable_replica_balancer = false}}};
   x.lead();
   x.asked();
   x.reached("1: 1 2");
@@ -190,7 +190,7 @@ CAF_TEST(replicas move when the new nodes have caught up) {
 
 CAF_TEST(a new leader continues each phase) {
   for (auto steps = 0; steps < 3; ++steps) {
-    stage x{4, 1, 2, {.balance = false}};
+    stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
     x.story.commit(moving(x, 1, ids({2, 4})));
     if (steps > 0)
       x.story.commit(
@@ -203,7 +203,7 @@ CAF_TEST(a new leader continues each phase) {
 }
 
 CAF_TEST(answers to an earlier step have no effect) {
-  stage x{4, 1, 2, {.balance = false}};
+  stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2");
   x.commit(moving(x, 1, ids({2, 4})));
@@ -215,7 +215,7 @@ CAF_TEST(answers to an earlier step have no effect) {
 }
 
 CAF_TEST(a refused step is proposed again after another check of the group) {
-  stage x{4, 1, 2, {.balance = false}};
+  stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
   x.story.commit(moving(x, 1, ids({2, 4})));
   x.lead();
   x.asked();
@@ -230,7 +230,7 @@ CAF_TEST(a refused step is proposed again after another check of the group) {
 }
 
 CAF_TEST(replicas on a leaving node are replaced at once) {
-  stage x{4, 1, 2, {.balance = false}};
+  stage x{4, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   x.asked();
   x.reached("1: 1 2");
@@ -253,7 +253,7 @@ CAF_TEST(replicas on a leaving node are replaced at once) {
 }
 
 CAF_TEST(no group is asked for leaving members) {
-  stage x{3, 6, 2, {.balance = false, .moves_max = 1}};
+  stage x{3, 6, 2, {{.enable_replica_balancer = false, .replica_moves_max = 1}}};
   x.story.commit(step_of(member_step::leave, 2, true));
   x.lead();
   auto text = x.asked();
@@ -264,7 +264,7 @@ CAF_TEST(no group is asked for leaving members) {
 }
 
 CAF_TEST(a refused plan is made again) {
-  stage x{3, 1, 2, {.balance = false}};
+  stage x{3, 1, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   x.asked();
   x.reached("1: 1 2");
@@ -278,7 +278,7 @@ CAF_TEST(a refused plan is made again) {
 }
 
 CAF_TEST(a partition that follows the roster is placed although a proposal is lost) {
-  stage x{3, 1, 0, {.balance = false}};
+  stage x{3, 1, 0, {{.enable_replica_balancer = false}}};
   x.lead();
   x.commit(map_replication{partition_id{}, 2});
   x.pass(seconds{1});
@@ -299,7 +299,7 @@ CAF_TEST(a partition that follows the roster is placed although a proposal is lo
 }
 
 CAF_TEST(replicas move for an even distribution only in a stable cluster) {
-  stage x{3, 3, 1, {.interval = seconds{30}}};
+  stage x{3, 3, 1, {{.replica_balancer_interval = seconds{30}}}};
   x.story.commit(moving(x, 2, ids({1})));
   for (auto to : {placement_phase::switching, placement_phase::settled})
     x.story.commit(map_place{partition_id{2}, x.story.partition(2).placement.version, to, {}});
@@ -322,7 +322,7 @@ CAF_TEST(replicas move for an even distribution only in a stable cluster) {
 }
 
 CAF_TEST(a partition that the map has forgotten needs no requests) {
-  stage x{3, 2, 2, {.balance = false}};
+  stage x{3, 2, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2, 2: 1 3");
   x.story.finish(x.story.remove(1));
@@ -337,7 +337,7 @@ CAF_TEST(a partition that the map has forgotten needs no requests) {
 }
 
 CAF_TEST(a removed partition needs no requests) {
-  stage x{3, 2, 2, {.balance = false}};
+  stage x{3, 2, 2, {{.enable_replica_balancer = false}}};
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "1: 1 2, 2: 1 3");
   x.story.finish(x.story.remove(1));

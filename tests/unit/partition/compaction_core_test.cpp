@@ -8,7 +8,8 @@ using namespace kommander;
 
 namespace {
 
-constexpr compaction_options often{.every_operations = 100, .every_bytes = 10'000, .entries_max = 40};
+constexpr compaction_settings often{
+  .compact_every_operations = 100, .compact_every_bytes = 10'000, .max_entries_per_compaction = 40};
 
 log_index at(std::uint64_t x) {
   return log_index{x};

@@ -8,7 +8,8 @@ using namespace kommander;
 
 namespace {
 
-constexpr tail_options limits{.bytes_max = 3000, .node_bytes_max = 5000, .slack_bytes = 500, .grace = {}};
+constexpr compaction_settings limits{
+  .compact_every_bytes = 500, .log_tail_bytes_max = 3000, .node_tail_bytes_max = 5000};
 
 /// A log of 1,000 entries with 10 bytes each, all of them removable.
 struct fixture {

@@ -34,9 +34,9 @@ public:
         auto options = options_for({1, 2, 3});
         options.partition = partition_id{id};
         options.self = node_id{number};
-        options.election_timeout_min = 600ms;
-        options.election_timeout_max = 1200ms;
-        options.quiescence = true;
+        options.start_election_timeout = 600ms;
+        options.end_election_timeout = 1200ms;
+        options.enable_quiescence = true;
         options.paced = is_paced;
         auto& node = nodes_[number - 1];
         node.replicas.push_back({raft_core{options, {{}, {}, now_, number * partitions + id}}, pace_of(id, node.pace)});

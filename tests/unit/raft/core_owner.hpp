@@ -18,8 +18,10 @@ inline raft_core_options options_for(std::initializer_list<std::uint64_t> voters
   for (auto x : voters)
     result.group.voters.emplace_back(x);
   result.heartbeat_interval = milliseconds{100};
-  result.election_timeout_min = milliseconds{1000};
-  result.election_timeout_max = milliseconds{2000};
+  result.start_election_timeout = milliseconds{1000};
+  result.end_election_timeout = milliseconds{2000};
+  result.enable_quiescence = false;
+  result.snapshot_sessions_max = 2;
   return result;
 }
 

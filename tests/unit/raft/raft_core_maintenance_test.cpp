@@ -38,7 +38,7 @@ std::vector<node_id> pass(owner& x, duration time, std::initializer_list<std::ui
 /// Returns a leader of three voters. `maintenance`: true if it was in maintenance before.
 owner leader_of_three(bool quiescence = false, bool maintenance = false) {
   auto options = options_for({1, 2, 3});
-  options.quiescence = quiescence;
+  options.enable_quiescence = quiescence;
   options.quiesce_after = milliseconds{200};
   owner x{options};
   if (maintenance)
@@ -57,13 +57,13 @@ CAF_TEST(a node in maintenance votes but campaigns only as a last resort) {
   auto options = options_for({1, 2, 3});
   owner x{options};
   x.core.step(maintenance_of({1, 3}));
-  x.advance(4 * options.election_timeout_max - milliseconds{50});
+  x.advance(4 * options.end_election_timeout - milliseconds{50});
   CAF_CHECK(x.carry_out().empty());
   x.receive(2, 1, vote_request{false, false, {}});
   auto votes = x.carry_out();
   CAF_REQUIRE_EQUAL(votes.size(), 1u);
   CAF_CHECK(std::get<vote_reply>(votes[0].body).granted);
-  x.advance(2 * options.election_timeout_max); // node 2 is gone
+  x.advance(2 * options.end_election_timeout); // node 2 is gone
   CAF_CHECK(asks_for_votes(x.carry_out()));
 }
 
@@ -95,7 +95,7 @@ CAF_TEST(a leader in maintenance keeps its leadership while no other node can ta
 
 CAF_TEST(a leader in maintenance accepts proposals again if its successor does not campaign) {
   auto x = leader_of_three();
-  auto timeout = x.core.options().election_timeout_max;
+  duration timeout = x.core.options().end_election_timeout;
   x.core.step(maintenance_of({1, 2}));
   CAF_CHECK_EQUAL(pass(x, timeout + milliseconds{200}, {2, 3}).size(), 1u);
   CAF_CHECK(x.core.is_ready() && !x.core.is_handing_over());

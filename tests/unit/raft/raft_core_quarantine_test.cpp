@@ -40,7 +40,7 @@ CAF_TEST(a replica that may lack entries votes only when it has those of its lea
     CAF_CHECK(first.state->incomplete);
     CAF_CHECK_EQUAL(first.truncate_from, cause.recovered.damaged_at);
     x.core.step(durable_input{first.write});
-    x.advance(3 * x.core.options().election_timeout_max);
+    x.advance(3 * x.core.options().end_election_timeout);
     CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
     CAF_CHECK(!votes(x));
     auto term = x.core.current_term();
@@ -151,7 +151,7 @@ CAF_TEST(a replica votes only after the answer of its state machine or when that
     start.recovered = recovered_log(1);
     start.awaits_machine = true;
     owner x{options_for({1, 2, 3}), start};
-    x.advance(3 * x.core.options().election_timeout_max);
+    x.advance(3 * x.core.options().end_election_timeout);
     CAF_CHECK(std::holds_alternative<follower>(x.core.role()));
     CAF_CHECK(!votes(x));
     hangs ? x.core.step(machine_input{true}) : x.core.step(machine_holds_input{log_index{1}});

@@ -1,4 +1,4 @@
-// Conditions for the start and end of a core's quiescence. The scripts show whole groups.
+// Conditions for the start and end of a core's quiescence. The stories show whole groups.
 #define CAF_SUITE raft_core
 #include "tests/unit/raft/core_owner.hpp"
 
@@ -9,7 +9,7 @@ using namespace kommander::core_tests;
 
 namespace {
 
-constexpr duration quiet = milliseconds{500};
+constexpr milliseconds quiet{500};
 
 using causes_of_waking = std::vector<std::function<void(owner&)>>;
 
@@ -30,7 +30,7 @@ causes_of_waking clients_and(const causes_of_waking& others) {
 
 raft_core_options sleepy(std::initializer_list<std::uint64_t> voters) {
   auto options = options_for(voters);
-  options.quiescence = true;
+  options.enable_quiescence = true;
   options.quiesce_after = quiet;
   return options;
 }
@@ -127,7 +127,7 @@ CAF_TEST(a single voter quiesces by itself) {
 
 CAF_TEST(no core quiesces without the option) {
   auto options = sleepy({1, 2, 3});
-  options.quiescence = false;
+  options.enable_quiescence = false;
   owner x{options};
   x.lead();
   std::size_t wishes = 0;

@@ -172,13 +172,13 @@ CAF_TEST(a node with a stalled disk votes but campaigns only after several timeo
   auto options = options_for({1, 2, 3});
   owner x{options};
   x.core.step(disk_input{true});
-  x.advance(4 * options.election_timeout_max - milliseconds{50});
+  x.advance(4 * options.end_election_timeout - milliseconds{50});
   CAF_CHECK(x.carry_out().empty());
   x.receive(2, 1, vote_request{false, false, {}});
   auto votes = x.carry_out();
   CAF_REQUIRE_EQUAL(votes.size(), 1u);
   CAF_CHECK(std::get<vote_reply>(votes[0].body).granted);
-  x.advance(2 * options.election_timeout_max);
+  x.advance(2 * options.end_election_timeout);
   auto asked = x.carry_out();
   CAF_CHECK(std::ranges::any_of(asked, [](const auto& m) { return std::holds_alternative<vote_request>(m.body); }));
 }

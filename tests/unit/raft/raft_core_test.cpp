@@ -1,4 +1,4 @@
-// Details of the core that the scripts do not show: numbers, timers, limits and votes.
+// Details of the core that the stories do not show: numbers, timers, limits and votes.
 #define CAF_SUITE raft_core
 #include "tests/unit/raft/core_owner.hpp"
 
@@ -11,7 +11,7 @@ using namespace kommander::core_tests;
 // -- jitter ---------------------------------------------------------------------------------------------------------
 
 CAF_TEST(jitter stays within its range and reaches both ends) {
-  jitter_source jitter{42};
+  seeded_random jitter{42};
   std::set<std::int64_t> seen;
   for (int i = 0; i < 1000; ++i)
     seen.insert(jitter.between(-2, 3));
@@ -19,13 +19,13 @@ CAF_TEST(jitter stays within its range and reaches both ends) {
 }
 
 CAF_TEST(jitter of an empty range is its lower end) {
-  jitter_source jitter{42};
+  seeded_random jitter{42};
   CAF_CHECK_EQUAL(jitter.between(5, 5), 5);
   CAF_CHECK_EQUAL(jitter.between(5, 4), 5);
 }
 
 CAF_TEST(the seed determines the jitter) {
-  jitter_source a{7}, b{7}, c{8};
+  seeded_random a{7}, b{7}, c{8};
   bool differs = false;
   for (int i = 0; i < 100; ++i) {
     auto x = a.between(0, 1'000'000);
@@ -35,8 +35,15 @@ CAF_TEST(the seed determines the jitter) {
   CAF_CHECK(differs);
 }
 
+CAF_TEST(the generator has the sequence that the recorded seeds need) {
+  seeded_random random{0};
+  CAF_CHECK(random.next() == 0xe220a8397b1dcdaf);
+  random.between(5, 5); // also a range with one number takes a step
+  CAF_CHECK(random.next() == 0x06c45d188009454f);
+}
+
 CAF_TEST(jitter spreads over its range) {
-  jitter_source jitter{1};
+  seeded_random jitter{1};
   std::array<int, 10> counts{};
   for (int i = 0; i < 10'000; ++i)
     ++counts[static_cast<std::size_t>(jitter.between(0, 9))];
@@ -75,7 +82,7 @@ CAF_TEST(one follower of each partition campaigns early and the partitions of a 
     for (std::uint64_t seed = 1; seed <= 30; ++seed) {
       owner x{options, after_a_term(), seed};
       x.core.step(raft_message{options.partition, node_id{3}, options.self, raft_term{9}, heartbeat{}});
-      CAF_CHECK(x.core.next_deadline() >= time_point{options.election_timeout_min});
+      CAF_CHECK(x.core.next_deadline() >= time_point{options.start_election_timeout});
       latest = std::max(latest, x.core.next_deadline());
     }
     return latest;
@@ -92,15 +99,15 @@ CAF_TEST(one follower of each partition campaigns early and the partitions of a 
 
 CAF_TEST(a follower that has lost its leader repeats its first pre vote after one heartbeat interval) {
   auto options = options_for({1, 2, 3});
-  options.pre_vote = true;
+  options.enable_pre_vote = true;
   owner x{options, after_a_term(), 1};
   x.core.step(raft_message{options.partition, node_id{3}, options.self, raft_term{9}, heartbeat{}});
   auto first = x.core.next_deadline();
-  x.core.tick(time_point{options.election_timeout_min}); // a longer step would count as a pause
+  x.core.tick(time_point{options.start_election_timeout}); // a longer step would count as a pause
   x.core.tick(first);
   CAF_REQUIRE(x.core.next_deadline() == first + options.heartbeat_interval);
   x.core.tick(x.core.next_deadline());
-  CAF_CHECK(x.core.next_deadline() > first + options.election_timeout_min);
+  CAF_CHECK(x.core.next_deadline() > first + options.start_election_timeout);
 }
 
 CAF_TEST(a follower that has lost its leader campaigns at once if a candidate has a shorter log) {
@@ -113,7 +120,7 @@ CAF_TEST(a follower that has lost its leader campaigns at once if a candidate ha
                              vote_request{true, false, {log_index{last}, raft_term{1}}}});
     return x.core.next_deadline() - time_point{};
   };
-  auto least = options.election_timeout_min;
+  duration least = options.start_election_timeout;
   CAF_CHECK(deadline_after(least, 4) == least);
   CAF_CHECK(deadline_after(least, 5) > least);
   CAF_CHECK(deadline_after(least / 2, 4) > least); // the leader may still run
@@ -450,7 +457,7 @@ CAF_TEST(an acknowledgement of entries that were never sent is ignored) {
 
 CAF_TEST(a duplicated vote counts once) {
   auto options = options_for({1, 2, 3, 4, 5});
-  options.pre_vote = false;
+  options.enable_pre_vote = false;
   owner x{options};
   x.advance(milliseconds{2000});
   x.carry_out();
@@ -465,7 +472,7 @@ CAF_TEST(a duplicated vote counts once) {
 
 CAF_TEST(a pre vote does not count as a vote and neither does a vote of another term) {
   auto options = options_for({1, 2, 3});
-  options.pre_vote = false;
+  options.enable_pre_vote = false;
   owner x{options};
   x.advance(milliseconds{2000});
   x.carry_out();

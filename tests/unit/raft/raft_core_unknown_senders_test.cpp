@@ -72,7 +72,7 @@ CAF_TEST(an unknown node does not depose a leader) {
 
 CAF_TEST(without check quorum an unknown node of a later term deposes a leader) {
   auto options = options_for({1});
-  options.check_quorum = false;
+  options.enable_check_quorum = false;
   owner x{options};
   x.lead();
   CAF_CHECK(is_ignored(x, x.core.current_term().value(), heartbeat{}));

@@ -14,11 +14,11 @@ namespace {
 
 constexpr node_id peer{2}, other{3}, third{4};
 
-snapshot_limits small_limits() {
-  snapshot_limits x;
-  x.sessions_max = 2;
-  x.chunk_bytes = 4;
-  x.step_timeout = seconds{10};
+snapshot_settings small_limits() {
+  snapshot_settings x;
+  x.snapshot_sessions_max = 2;
+  x.snapshot_chunk_bytes = 4;
+  x.snapshot_step_timeout = seconds{10};
   return x;
 }
 
