@@ -86,11 +86,7 @@ public:
   }
 
   void give_back(queue_cost cost) noexcept {
-    give_back_sum(from_->limited(cost));
-  }
-
-  /// Gives several requests back at once. `cost`: the sum of their `limited` costs.
-  void give_back_sum(queue_cost cost) noexcept {
+    cost = from_->limited(cost);
     entries_.fetch_sub(cost.entries);
     bytes_.fetch_sub(cost.bytes);
     from_->give_back(cost);

@@ -35,42 +35,10 @@ public:
                                                         10'000,    25'000,    50'000,    100'000,   250'000, 500'000,
                                                         1'000'000, 2'500'000, 5'000'000, 10'000'000}; ///< In µs.
 
-  /// Collects durations, and adds them at its end. Similar durations then share their atomic operations.
-  class series {
-  public:
-    explicit series(time_histogram& to) noexcept : to_{to} {}
-    series(const series&) = delete;
-
-    ~series() {
-      flush();
-    }
-
-    void note(std::chrono::nanoseconds took) noexcept {
-      auto micros = static_cast<std::uint64_t>(std::max<std::int64_t>(took.count(), 0)) / 1000;
-      auto bucket = static_cast<std::size_t>(std::ranges::lower_bound(bounds, micros) - bounds.begin());
-      if (bucket != bucket_)
-        flush();
-      bucket_ = bucket;
-      ++count_;
-      sum_ += micros;
-    }
-
-  private:
-    void flush() noexcept {
-      if (count_ == 0)
-        return;
-      to_.counts_[bucket_].add(std::exchange(count_, 0));
-      to_.sum_.add(std::exchange(sum_, 0));
-    }
-
-    time_histogram& to_;
-    std::size_t bucket_ = 0;
-    std::uint64_t count_ = 0;
-    std::uint64_t sum_ = 0;
-  };
-
   void note(std::chrono::nanoseconds took) noexcept {
-    series{*this}.note(took);
+    auto micros = static_cast<std::uint64_t>(std::max<std::int64_t>(took.count(), 0)) / 1000;
+    counts_[static_cast<std::size_t>(std::ranges::lower_bound(bounds, micros) - bounds.begin())].add();
+    sum_.add(micros);
   }
 
   /// Number of durations up to the bound, and above the one before. The last one counts those above all bounds.

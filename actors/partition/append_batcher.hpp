@@ -7,8 +7,6 @@
 ///  - the next proposals of callers that were just answered, because most callers propose again at once. This wait
 ///    lasts a few passes of the node's mailbox, which cost an idle node almost nothing.
 /// The last two waits end with `bytes_max` or `proposals_max`, or `gather_time_max` after the last write.
-///
-/// On a fast disk, a very large round waits for nothing. The disks then write it while the leader prepares the next one.
 #pragma once
 
 #include <algorithm>
@@ -25,16 +23,6 @@ public:
 
   /// Number of proposals that pay for a round of their own. The leader then prepares the next round while the followers write.
   static constexpr std::size_t proposals_max = 64;
-
-  /// Number of proposals that leave at once if the disk is fast.
-  static constexpr std::size_t overlap_proposals = 128;
-
-  /// A disk is fast if a write has ended within this time. On a slower disk, a second sync costs more than the overlap saves.
-  static constexpr duration fast_write_time = std::chrono::milliseconds{1};
-
-  /// A disk is no longer fast after `slow_writes_max` writes in a row that take this time.
-  static constexpr duration slow_write_time = std::chrono::milliseconds{10};
-  static constexpr unsigned slow_writes_max = 16;
 
   /// Maximum number of turns for which entries wait for answered callers.
   static constexpr unsigned turns_max = 4;
@@ -54,17 +42,6 @@ public:
     proposals_ = 0;
     awaited_ = 0;
     written_at_ = now;
-  }
-
-  /// Notes the duration of a write. Large writes take longer than `fast_write_time` on each disk, so they prove nothing.
-  void write_took(duration took) noexcept {
-    slow_writes_ = took < slow_write_time ? 0 : slow_writes_ + 1;
-    disk_is_fast_ = took < fast_write_time || (disk_is_fast_ && slow_writes_ < slow_writes_max);
-  }
-
-  /// True if the new entries should leave now, even if more proposals are in the mailbox.
-  [[nodiscard]] bool overlaps() const noexcept {
-    return disk_is_fast_ && proposals_ >= overlap_proposals;
   }
 
   /// Call this before `proposals` callers get their answers.
@@ -94,7 +71,7 @@ public:
   [[nodiscard]] bool holds(time_point now, bool writing, bool unanswered) const noexcept {
     auto waits = unanswered || awaited_ > 0;
     auto is_full = bytes_ >= bytes_max_ || proposals_ >= proposals_max;
-    return !overlaps() && (writing || (waits && !is_full && now - written_at_ < gather_time_max));
+    return writing || (waits && !is_full && now - written_at_ < gather_time_max);
   }
 
 private:
@@ -104,8 +81,6 @@ private:
   std::size_t awaited_ = 0;   ///< Answered callers that have not proposed again.
   unsigned turns_left_ = 0;
   bool turn_asked_ = false;
-  bool disk_is_fast_ = false;
-  unsigned slow_writes_ = 0; ///< In a row.
   time_point written_at_{};
 };
 

@@ -16,7 +16,7 @@ constexpr duration repeat_pause_max = std::chrono::seconds{30};
 
 } // namespace
 
-compaction_core::compaction_core(const compaction_options& options, const start& from)
+compaction_core::compaction_core(const compaction_settings& options, const start& from)
   : options_{options},
     boundary_{from.boundary},
     kept_{from.kept},
@@ -72,7 +72,7 @@ std::optional<compaction_core::step> compaction_core::next() {
   if (result.keep)
     kept_ = result.keep->index;
   if (step_entries_ == 0 && (exceeds(entries_, bytes_) || (held_back_ && is_worth_resuming())))
-    step_entries_ = std::max<std::uint64_t>(options_.entries_max, 1);
+    step_entries_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
   if (step_entries_ > 0 && target() > boundary_)
     result.up_to = distance(boundary_, target()) > step_entries_ ? boundary_ + step_entries_ : target();
   if (!result.keep && !result.up_to && !result.repeats)

@@ -13,23 +13,18 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
 
 #include "actors/partition/log_sizes.hpp"
 #include "actors/partition/stall_timer.hpp"
-#include "actors/raft/lazy_deque.hpp"
+#include "kommander/config.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {
-
-struct compaction_options {
-  std::uint64_t every_operations = 10'000;             ///< A pass begins after this number of entries … 0: never.
-  std::uint64_t every_bytes = std::uint64_t{64} << 20; ///< … or after this number of bytes.
-  std::uint64_t entries_max = 5000;                    ///< Maximum number of entries that one step removes.
-};
 
 /// Identifies an actor that retains entries.
 using hold_id = std::uint64_t;
@@ -47,7 +42,7 @@ public:
     std::optional<log_index> durable;
   };
 
-  compaction_core(const compaction_options& options, const start& from);
+  compaction_core(const compaction_settings& options, const start& from);
 
   /// Counts committed entries that go to the state machine.
   void committed(std::uint64_t entries, std::uint64_t bytes);
@@ -160,8 +155,9 @@ private:
   [[nodiscard]] log_index target() const noexcept;
   [[nodiscard]] bool is_worth_resuming() const noexcept;
   [[nodiscard]] bool exceeds(std::uint64_t entries, std::uint64_t bytes) const noexcept {
-    auto bytes_max = hurries_ ? std::min(options_.every_bytes, hurried_bytes) : options_.every_bytes;
-    return options_.every_operations > 0 && (entries >= options_.every_operations || bytes >= bytes_max);
+    auto bytes_max = hurries_ ? std::min(options_.compact_every_bytes, hurried_bytes) : options_.compact_every_bytes;
+    return options_.compact_every_operations > 0
+           && (entries >= options_.compact_every_operations || bytes >= bytes_max);
   }
 
   void end_pass() noexcept {
@@ -172,12 +168,12 @@ private:
 
   static constexpr std::uint64_t hurried_bytes = std::uint64_t{1} << 20;
 
-  compaction_options options_;
+  compaction_settings options_;
   log_index boundary_, kept_, checkpoint_, handled_;
   log_index silent_; ///< Up to this index, all entries are the library's own.
   std::optional<log_index> durable_;
-  lazy_deque<log_index> checkpoints_;   ///< Checkpoints above the handled index.
-  lazy_deque<state_snapshot> captures_; ///< Above `kept_`, ascending.
+  std::list<log_index> checkpoints_;   ///< Checkpoints above the handled index.
+  std::list<state_snapshot> captures_; ///< Above `kept_`, ascending.
   std::map<hold_id, log_index> holds_;
   std::uint64_t entries_ = 0, bytes_ = 0;                 ///< Since the last pass.
   std::uint64_t capture_entries_ = 0, capture_bytes_ = 0; ///< Since the last capture.

@@ -26,11 +26,6 @@ public:
   crowd_log& operator=(const crowd_log&) = delete;
 
   template <class... Args>
-  void debug(fmt::format_string<Args...> format, Args&&... args) {
-    log_->debug(format, std::forward<Args>(args)...);
-  }
-
-  template <class... Args>
   void info(fmt::format_string<Args...> format, Args&&... args) {
     write(spdlog::level::info, format, fmt::make_format_args(args...));
   }

@@ -79,11 +79,6 @@ public:
     return found.empty() ? std::nullopt : std::optional{std::move(found.mapped())};
   }
 
-  /// Replaces the result for the proposer of the entry at `index`.
-  void note_outcome(log_index index, entry_outcome outcome) {
-    outcomes_.insert_or_assign(index, std::move(outcome));
-  }
-
   /// Call this when all callers up to `index` have their answers.
   void forget_outcomes(log_index index) {
     outcomes_.erase(outcomes_.begin(), outcomes_.upper_bound(index));

@@ -1,13 +1,14 @@
 /// One partition of a node: the actor drives a `raft_core` and answers its callers.
 ///
-/// Each message is an input of the core at once. The actor takes the core's output when its mailbox is empty. Thus the
-/// proposals of many callers become one write, and one append for each peer.
+/// Each message is an input of the core at once. The first input sends `flush_output`, which arrives behind the waiting
+/// requests. Thus the proposals of many callers become one write, and one append for each peer.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <vector>
 
+#include "actors/caf/copy_messages.hpp"
 #include "actors/common/disk_state.hpp"
 #include "actors/common/node_budget.hpp"
 #include "actors/common/node_clock.hpp"
@@ -17,8 +18,6 @@
 #include "actors/partition/leadership.hpp"
 #include "actors/partition/log_tail.hpp"
 #include "actors/partition/node_pace.hpp"
-#include "actors/partition/run_queue.hpp"
-#include "actors/partition/send_queue.hpp"
 #include "actors/partition/snapshot_gate.hpp"
 #include "actors/peers/node_directory.hpp"
 #include "actors/peers/node_request.hpp"
@@ -26,7 +25,6 @@
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 #include "actors/wal_scheduler/wal_reader_actor.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
-#include "actors/caf/copy_messages.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/state_machine.hpp"
 #include "kommander/transport.hpp"
@@ -83,6 +81,9 @@ struct maintenance_changed {
   std::shared_ptr<const std::vector<node_id>> nodes; ///< Members in maintenance, ascending.
 };
 
+/// The partition's message to itself: the core may have output.
+struct flush_output {};
+
 /// The partition's message to itself: a ticket may have expired.
 struct ticket_alarm {};
 
@@ -104,37 +105,28 @@ using partition_actor =
               partition_status(get_partition_status), query_result(query), void(peer_messages), void(partition_tick),
               void(peer_suspected), void(disk_worsened), void(maintenance_changed), void(ticket_alarm),
               void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done), void(batch_tick),
-              state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log)>;
+              state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log), void(flush_output)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
 class awake_partitions;
 
-struct partition_parts {
+struct partition_parts : partition_settings {
   raft_core_options options;
   recovered_partition recovered;
   bool incomplete = false; ///< True if the log may lack acknowledged entries, in addition to the damage in `recovered`.
   partition_info birth;    ///< The partition as it was created.
   std::uint64_t seed = 1;  ///< Seed of the random election timeouts.
   std::vector<node_id> maintenance; ///< Members in maintenance, ascending.
-  std::size_t payload_bytes_max = 0;
-  compaction_options compaction;
-  tail_options tail;
   std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{}); ///< Shared by the partitions.
   std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0); ///< The same.
-  std::size_t undecided_proposals_max = 0;
-  std::size_t undecided_bytes_max = 0;
-  duration disk_stall_timeout{0};
-  duration machine_stall_timeout{0};
   std::shared_ptr<slow_operation_log> slow_commits; ///< Shared by the partitions of the node.
-  std::shared_ptr<node_counters> counters; ///< Shared by the partitions of the node. Null: the partition makes its own.
+  std::shared_ptr<node_counters> counters;          ///< Shared by the partitions of the node.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition returns the charge.
   std::shared_ptr<budget_share> writes;    ///< Entries on their way to the disk.
   std::shared_ptr<disk_state> disk = std::make_shared<disk_state>(); ///< Shared by the partitions of the node.
   std::shared_ptr<const node_directory> links;
-  caf::intrusive_ptr<run_queue> runs;      ///< Shared by the partitions of the node.
-  caf::intrusive_ptr<send_queue> sends;    ///< The same.
-  std::shared_ptr<node_clock> clock;       ///< Shared by the partitions of the node. Null: the partition makes its own.
+  std::shared_ptr<node_clock> clock;       ///< Shared by the partitions of the node.
   std::shared_ptr<awake_partitions> sleep; ///< The same.
   std::shared_ptr<node_pace> pace;         ///< The same.
   std::shared_ptr<crowd_log> lines;        ///< The same.
@@ -187,3 +179,4 @@ KOMMANDER_LOCAL_MESSAGE(20'384, kommander::partition_stop)
 KOMMANDER_LOCAL_MESSAGE(20'385, kommander::delivery_tick)
 KOMMANDER_LOCAL_MESSAGE(20'456, kommander::disk_worsened)
 KOMMANDER_LOCAL_MESSAGE(20'397, kommander::snapshot_turn)
+KOMMANDER_LOCAL_MESSAGE(20'398, kommander::flush_output)

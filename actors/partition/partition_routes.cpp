@@ -35,27 +35,18 @@ void partition_routes::pass_on_calls(std::vector<raft_message>& messages) const 
     caf::anon_send(*receiver, std::move(calls));
 }
 
-void partition_routes::pass_on(const partition_table& table, partition_id partition,
-                               std::vector<raft_message>&& messages) const {
-  if (auto to = table.find(partition); to != table.end())
-    caf::anon_send<caf::message_priority::high>(to->second, peer_messages{std::move(messages)});
-}
-
 void partition_routes::deliver(std::vector<raft_message>&& messages) const {
   if (std::ranges::any_of(messages, &raft_message::is_between_nodes)) {
     pass_on_gossip(messages);
     pass_on_calls(messages);
   }
-  if (messages.empty())
-    return;
   auto table = get();
-  auto first = messages.front().partition;
-  if (std::ranges::all_of(messages, [&](const raft_message& x) { return x.partition == first; }))
-    return pass_on(*table, first, std::move(messages));
   for (auto begin = messages.begin(), end = begin; begin != messages.end(); begin = end) {
     auto partition = begin->partition;
     end = std::find_if(begin, messages.end(), [&](const raft_message& next) { return next.partition != partition; });
-    pass_on(*table, partition, {std::move_iterator{begin}, std::move_iterator{end}});
+    if (auto to = table->find(partition); to != table->end())
+      caf::anon_send<caf::message_priority::high>(to->second,
+                                                  peer_messages{{std::move_iterator{begin}, std::move_iterator{end}}});
   }
 }
 

@@ -3,17 +3,17 @@
 #pragma once
 
 #include <atomic>
+#include <map>
 #include <memory>
 #include <vector>
 
-#include "actors/common/sorted_map.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_calls.hpp"
 #include "actors/swim/heard_gossip.hpp"
 
 namespace kommander {
 
-using partition_table = sorted_map<partition_id, partition_actor>;
+using partition_table = std::map<partition_id, partition_actor>;
 
 /// Thread-safe. A table never changes; the node replaces it as a whole.
 class partition_routes {
@@ -48,7 +48,6 @@ public:
 private:
   void pass_on_gossip(std::vector<raft_message>& messages) const;
   void pass_on_calls(std::vector<raft_message>& messages) const;
-  void pass_on(const partition_table& table, partition_id partition, std::vector<raft_message>&& messages) const;
 
   std::atomic<std::shared_ptr<const partition_table>> table_;
   std::atomic<std::shared_ptr<const node_calls_receiver>> calls_receiver_; ///< Null: none, as for those that follow.

@@ -54,7 +54,7 @@ inline std::string lost_for_good(const raft_core& core, log_index held) {
 /// True if this is the first start after `recover_offline`, and the state machine holds entries that the log had lost then.
 /// `configs`: those of the recovered log.
 inline bool follows_recovery(const raft_core& core, const std::vector<entry>& configs, log_index held) {
-  return !configs.empty() && configs.back().type.view() == recovery_entry_type && held >= configs.back().index
+  return !configs.empty() && configs.back().type == recovery_entry_type && held >= configs.back().index
          && configs.back().term == core.log().last_position().term && !core.is_leader() && !core.is_quarantined();
 }
 

@@ -94,7 +94,7 @@ std::chrono::milliseconds replica_watch::stalled_for(node_id peer, time_point no
 bool replica_watch::is_away(const raft_core& core, node_id peer, time_point now) const {
   const auto* self = std::get_if<leader>(&core.role());
   return self != nullptr && self->peers.contains(peer)
-         && silent_for(peer, self->peers.at(peer), now) >= 2 * core.options().election_timeout_max;
+         && silent_for(peer, self->peers.at(peer), now) >= 2 * core.options().end_election_timeout;
 }
 
 std::string replica_watch::problem(node_id peer) const {

@@ -2,25 +2,13 @@
 
 #include <algorithm>
 
+#include "actors/common/byte_order.hpp"
+
 namespace kommander {
 
 namespace {
 
 constexpr std::size_t head_bytes = 4;
-
-std::string head_of(const bytes& state) {
-  std::string result;
-  for (std::size_t i = 0; i < head_bytes; ++i)
-    result.push_back(static_cast<char>((state.size() >> (8 * i)) & 0xff));
-  return result;
-}
-
-std::size_t length_in(const std::string& head) {
-  std::size_t result = 0;
-  for (std::size_t i = 0; i < head_bytes; ++i)
-    result |= std::size_t{static_cast<std::uint8_t>(head[i])} << (8 * i);
-  return result;
-}
 
 /// Appends bytes of `from` until `into` has `size` bytes. Returns the rest of `from`.
 std::string_view fill(std::string& into, std::size_t size, std::string_view from) {
@@ -53,7 +41,7 @@ void snapshot_export::begin(log_index index, const bytes& state) {
       continue;
     own.begun = true;
     own.index = index;
-    own.buffer = head_of(state);
+    own.buffer = little_endian(state.size(), head_bytes);
     own.buffer.append(state.view());
     ask(id, own); // even if the buffer is large enough: both states must be of the same moment
   }
@@ -143,8 +131,8 @@ snapshot_import::decision snapshot_import::take(const snapshot_write& received) 
     return {};
   auto rest = fill(head_, head_bytes, received.data.view());
   if (head_.size() == head_bytes)
-    rest = fill(state_, length_in(head_), rest);
-  auto is_complete = head_.size() == head_bytes && state_.size() == length_in(head_);
+    rest = fill(state_, read_little_endian(head_), rest);
+  auto is_complete = head_.size() == head_bytes && state_.size() == read_little_endian(head_);
   if (!is_complete)
     return {received.last ? outcome::refused : outcome::stored, {}};
   if (rest.empty() && !received.last)

@@ -1,7 +1,6 @@
 /// Detects a slow disk of a partition from the start and end times of its writes. Pure.
 #pragma once
 
-#include <optional>
 #include <utility>
 
 #include "actors/common/ring_queue.hpp"
@@ -30,13 +29,11 @@ public:
     pending_.push_back({write, now});
   }
 
-  /// All writes up to `write` are durable. Returns the duration of the last one; unset if none had begun.
-  std::optional<duration> ended(write_sequence write, time_point now) {
-    std::optional<duration> last;
+  /// All writes up to `write` are durable.
+  void ended(write_sequence write, time_point now) {
     while (!pending_.empty() && pending_.front().write <= write) {
       auto since = pending_.front().since;
       auto took = now - since;
-      last = took;
       pending_.pop_front();
       if (took >= stall_timeout_) {
         stalled_ = true;
@@ -49,7 +46,6 @@ public:
     }
     if (quick_ >= quick_writes)
       stalled_ = false;
-    return last;
   }
 
   /// Updates the state. Returns true if the disk has stalled or recovered since the last call.

@@ -1,21 +1,5 @@
 set(kommander_virtual_time ON) # except for the suites with REAL_TIME
 
-add_library(cluster_fixture OBJECT journal.cpp virtual_cluster.cpp)
-target_link_libraries(cluster_fixture PRIVATE kommander_flags PUBLIC kommander)
-target_include_directories(cluster_fixture PUBLIC "${PROJECT_SOURCE_DIR}")
-kommander_compile_as(cluster_fixture actor_test)
-kommander_compile_together(cluster_fixture)
-
-# Clusters of applications that keep data by key, and one that keeps and exports its state.
-add_library(keyed_fixture OBJECT keyed_cluster.cpp keyed_store.cpp)
-add_library(vault_fixture OBJECT vault.cpp)
-foreach(fixture keyed_fixture vault_fixture)
-  target_link_libraries(${fixture} PRIVATE kommander_flags PUBLIC kommander)
-  target_include_directories(${fixture} PUBLIC "${PROJECT_SOURCE_DIR}")
-  kommander_compile_as(${fixture} actor_test)
-  kommander_compile_together(${fixture})
-endforeach()
-
 kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_test.cpp balance_test.cpp bank_test.cpp
                 kit_test.cpp discovery_test.cpp forwarding_test.cpp detours_test.cpp queries_test.cpp faults_test.cpp handover_test.cpp
                 full_disk_test.cpp hanging_machine_test.cpp liveness_test.cpp lifecycle_test.cpp linearizability_test.cpp
@@ -23,9 +7,9 @@ kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_te
                 maintenance_test.cpp
                 moves_test.cpp placement_test.cpp phases_test.cpp partitions_test.cpp elastic_test.cpp overload_test.cpp
                 quiescence_test.cpp status_test.cpp state_test.cpp system_test.cpp state_proposals_test.cpp
-                tail_test.cpp waits_test.cpp
-                LINK cluster_fixture kommander kommander_linearizability keyed_fixture vault_fixture)
+                tail_test.cpp waits_test.cpp flush_test.cpp
+                LINK cluster_fixture kommander kommander_linearizability)
 kommander_tests(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
-kommander_tests(cluster_real_time SOURCES setup_test.cpp call_test.cpp threads_test.cpp
+kommander_tests(cluster_real_time SOURCES setup_test.cpp call_test.cpp threads_test.cpp application_threads_test.cpp
                 LINK kommander cluster_fixture REAL_TIME)
 kommander_tests(cluster_node_caller SOURCES node_caller_test.cpp)

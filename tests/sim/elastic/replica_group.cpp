@@ -1,4 +1,4 @@
-// Configuration of a replica's group and its changes, as in actors/partition/members.cpp.
+// Configuration of a replica's group and its changes, as in actors/partition/group_changes.cpp.
 #include "actors/partition/next_members.hpp"
 #include "tests/sim/elastic/replica.hpp"
 

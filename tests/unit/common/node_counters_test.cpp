@@ -6,13 +6,10 @@
 
 using namespace kommander;
 
-CAF_TEST(a series counts each duration in its own bucket) {
+CAF_TEST(a histogram counts each duration in its own bucket) {
   time_histogram histogram;
-  {
-    time_histogram::series series{histogram};
-    for (auto microseconds : {200, 250, 100, 101, 20'000'000})
-      series.note(std::chrono::microseconds{microseconds});
-  }
+  for (auto microseconds : {200, 250, 100, 101, 20'000'000})
+    histogram.note(std::chrono::microseconds{microseconds});
   CAF_CHECK_EQUAL(histogram.count(0), 1u);
   CAF_CHECK_EQUAL(histogram.count(1), 3u);
   CAF_CHECK_EQUAL(histogram.count(time_histogram::bounds.size()), 1u);

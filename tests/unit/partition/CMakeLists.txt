@@ -6,4 +6,7 @@ kommander_tests(partition SOURCES node_pace_test.cpp crowd_log_test.cpp stale_go
                 LINK kommander_core)
 kommander_tests(allocations SOURCES allocations_test.cpp ../../support/allocation.cpp ../../../net/codec/message_codec.cpp
                 LINK kommander_core SINGLE_FILES) # the compiler must not inline the counting allocator
-kommander_tests(awake_partitions SOURCES awake_partitions_test.cpp round_queues_test.cpp)
+kommander_tests(partition_parts SOURCES awake_partitions_test.cpp local_replica_test.cpp durable_vote_and_log_test.cpp
+                machine_driver_test.cpp machine_start_test.cpp replies_test.cpp read_service_test.cpp range_mover_test.cpp
+                proposal_admission_test.cpp group_changes_test.cpp copy_service_test.cpp commit_queue_test.cpp
+                snapshot_transfer_test.cpp log_compactor_test.cpp replica_reports_test.cpp)

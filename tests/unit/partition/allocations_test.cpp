@@ -1,4 +1,4 @@
-// The way of entries from a frame to the log and to the state machine must not allocate for each entry.
+// The way of entries from a frame to the log and to the state machine allocates for an entry only to copy a long type.
 #define CAF_SUITE allocations
 #include "tests/unit/raft/core_owner.hpp"
 
@@ -15,6 +15,8 @@ namespace {
 /// The parts of a follower, connected as the partition's actor connects them.
 class follower_parts {
 public:
+  explicit follower_parts(bool has_long_types) : has_long_types_{has_long_types} {}
+
   /// Returns the allocations for the frame with the next `count` entries, which commits the previous ones.
   std::size_t take_frame(std::size_t count) {
     auto body = next_body(count);
@@ -42,8 +44,8 @@ private:
   static constexpr partition_id partition{7};
 
   /// Many applications use the type as a key.
-  static std::string type_of(log_index index) {
-    return index.value() % 4 == 0 ? "transfer" : "customers/europe/accounts/" + to_string(index);
+  std::string type_of(log_index index) const {
+    return !has_long_types_ || index.value() % 4 == 0 ? "transfer" : "customers/europe/accounts/" + to_string(index);
   }
 
   bytes next_body(std::size_t count) {
@@ -58,6 +60,7 @@ private:
     return bytes{std::move(body)};
   }
 
+  bool has_long_types_;
   test::temporary_directory directory_{true};
   result<std::unique_ptr<wal>> log_ = segment_wal(directory_ / "log")();
   raft_core core_{core_tests::options_for({1, 2, 3}), raft_core_start{}};
@@ -65,10 +68,9 @@ private:
   log_index last_;
 };
 
-} // namespace
-
-CAF_TEST(a busy follower allocates for each frame and not for each entry) {
-  follower_parts follower;
+/// Checks that a large frame needs only `for_types` allocations more than a small one.
+void check_follower(bool has_long_types, std::size_t for_types) {
+  follower_parts follower{has_long_types};
   for (auto i = 0; i < 50; ++i) // the queues reach their size
     follower.take_frame(512);
   auto allocations_of = [&](std::size_t count) {
@@ -83,10 +85,21 @@ CAF_TEST(a busy follower allocates for each frame and not for each entry) {
   CAF_MESSAGE("allocations for a frame: " << small << " with 8 entries, " << large << " with 512");
   CAF_CHECK_EQUAL(follower.delivered, 60u * 512 + 11 * 8);
   // The index of the segment log grows by a block for 42 entries, and some vectors double their size.
-  CAF_CHECK_LESS_OR_EQUAL(large, small + 512 / 42 + 8);
+  CAF_CHECK_LESS_OR_EQUAL(large, small + 512 / 42 + 8 + for_types);
 }
 
-CAF_TEST(a busy session allocates nothing for the result of an entry) {
+} // namespace
+
+CAF_TEST(a busy follower allocates for each frame and not for each entry) {
+  check_follower(false, 0);
+}
+
+CAF_TEST(a busy follower allocates a long type once for each copy of its entry) {
+  constexpr std::size_t copies = 4;
+  check_follower(true, copies * (512 - 8) * 3 / 4);
+}
+
+CAF_TEST(a busy session allocates once for the result of an entry) {
   session_table sessions;
   entry next;
   next.origin.client = client_id{5};
@@ -99,7 +112,7 @@ CAF_TEST(a busy session allocates nothing for the result of an entry) {
     return test::allocation_count() - before;
   };
   allocations_of_round();
-  CAF_CHECK_EQUAL(allocations_of_round(), 0u);
+  CAF_CHECK_EQUAL(allocations_of_round(), session_table::results_max);
   CAF_CHECK_EQUAL(sessions.look_up(next.origin, 1).first.index, next.index);
 }
 

@@ -67,40 +67,6 @@ CAF_TEST(enough proposals wait only for the current write) {
   }
 }
 
-CAF_TEST(a very large round waits for nothing on a fast disk) {
-  entries.write_took(append_batcher::fast_write_time - 1us);
-  for (auto i = 0; i < 2; ++i) {
-    round(1000);
-    for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n) {
-      CAF_CHECK(holds(true, true) && !entries.overlaps());
-      entries.proposed(1);
-    }
-    CAF_CHECK(!holds(true, true) && entries.overlaps());
-  }
-}
-
-CAF_TEST(a very large round waits for the current write on a slow disk) {
-  entries.write_took(append_batcher::fast_write_time);
-  for (std::size_t n = 0; n < 2 * append_batcher::overlap_proposals; ++n)
-    entries.proposed(1);
-  CAF_CHECK(holds(true) && !entries.overlaps());
-}
-
-CAF_TEST(a disk remains fast until many writes in a row are slow) {
-  entries.write_took(100us);
-  for (std::size_t n = 0; n < append_batcher::overlap_proposals; ++n)
-    entries.proposed(1);
-  entries.write_took(1s);
-  entries.write_took(append_batcher::slow_write_time - 1us);
-  for (unsigned n = 0; n < append_batcher::slow_writes_max; ++n) {
-    CAF_CHECK(entries.overlaps());
-    entries.write_took(append_batcher::slow_write_time);
-  }
-  CAF_CHECK(!entries.overlaps());
-  entries.write_took(100us);
-  CAF_CHECK(entries.overlaps());
-}
-
 CAF_TEST(nothing waits longer than the time allowed after the last write) {
   round(3);
   entries.proposed(10);

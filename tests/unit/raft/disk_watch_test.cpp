@@ -41,15 +41,6 @@ struct fixture {
 
 CAF_TEST_FIXTURE_SCOPE(disk_watch_tests, fixture)
 
-CAF_TEST(the end of several writes returns the duration of the last one) {
-  begin();
-  pass(5);
-  begin();
-  pass(2);
-  CAF_CHECK(watch.ended(last, now) == milliseconds{2});
-  CAF_CHECK(!watch.ended(++last, now)); // a write without a start must not look fast
-}
-
 CAF_TEST(a fast disk without open writes is calm) {
   CAF_CHECK(watch.is_calm());
   begin();

@@ -1,0 +1,178 @@
+#include "actors/partition/local_replica.hpp"
+
+namespace kommander {
+
+local_replica::local_replica(caf::scheduled_actor& self, replica_owner& owner, const partition_parts& parts)
+  : actor{self},
+    id{parts.options.partition},
+    links{*parts.links},
+    log{*parts.lines},
+    ticket_clock{*parts.clock},
+    batcher{parts.options.append_bytes_max},
+    owner_{owner},
+    observer_{parts.observer},
+    awake_{*parts.sleep},
+    pace_{id, parts.pace, parts.options.heartbeat_interval, parts.options.start_election_timeout},
+    core_{parts.options, raft_core_start{.recovered = parts.recovered,
+                                         .applied = kept_index(parts.recovered),
+                                         .now = now(),
+                                         .seed = parts.seed,
+                                         .incomplete = parts.incomplete,
+                                         .verify = true,
+                                         .question_base = wall_milliseconds() * 1000,
+                                         .awaits_machine = static_cast<bool>(parts.machine.full)}} {}
+
+bool local_replica::propose(propose_input input) {
+  std::size_t weight = 0;
+  for (const auto& proposed : input.entries)
+    weight += proposed.payload.size() + 1;
+  auto last = core_.log().last();
+  step(std::move(input));
+  if (core_.log().last() <= last)
+    return false;
+  batcher.proposed(weight);
+  return true;
+}
+
+/// With high priority, the flush neither waits behind a flood of proposals, nor for the end of a flood of Raft messages.
+void local_replica::count_input() {
+  if (++inputs_ == inputs_per_flush_max && !flushing_)
+    caf::anon_send<caf::message_priority::high>(caf::actor_cast<partition_actor>(&actor), flush_output{});
+  flush_soon();
+}
+
+void local_replica::flush_soon() {
+  if (!flushing_ && !std::exchange(flush_asked_, true))
+    caf::anon_send(caf::actor_cast<partition_actor>(&actor), flush_output{});
+}
+
+void local_replica::flush(const std::function<bool(raft_core&)>& round) {
+  flushing_ = true;
+  for (auto has_more = true; has_more && works();) {
+    inputs_ = 0;
+    has_more = round(core_) || inputs_ > 0;
+  }
+  flushing_ = false;
+}
+
+// -- time -----------------------------------------------------------------------------------------------------------
+
+void local_replica::start(std::vector<node_id> maintenance) {
+  core_.step(maintenance_input{std::move(maintenance)});
+  wake();
+}
+
+void local_replica::tick() {
+  tick_pending_->store(false);
+  if (!works())
+    return;
+  auto at = now();
+  core_.tick(at, pace_.tick(at));
+  pace_election();
+  if (core_.is_quiesced())
+    for (auto peer : relied_on())
+      if (awake_.suspects(peer))
+        core_.step(peer_suspected_input{peer});
+}
+
+void local_replica::pace_election() {
+  auto orders = pace_.follow(works() ? stage_of(core_) : election_stage::none, now());
+  if (orders.next)
+    awake_.tick(*orders.next);
+  if (orders.elect)
+    step(election_permit_input{});
+}
+
+void local_replica::wake() {
+  if (!std::exchange(sleeps_, false))
+    return;
+  awake_.wake(id, caf::weak_actor_ptr{actor.ctrl()}, tick_pending_);
+  if (!works())
+    return;
+  pace_.wake(now());
+  core_.tick(now());
+  flush_soon();
+}
+
+bool local_replica::sleep() {
+  if (!works())
+    awake_.remove(id);
+  return sleeps_ = !works() || awake_.sleep(id, relied_on());
+}
+
+std::vector<node_id> local_replica::relied_on() const {
+  const auto* self = std::get_if<leader>(&core_.role());
+  if (self == nullptr)
+    return {core_.leader_id()};
+  std::vector<node_id> result;
+  for (const auto& [peer, state] : self->peers)
+    result.push_back(peer);
+  return result;
+}
+
+void local_replica::suspect_leader() {
+  if (works() && core_.is_quiesced() && !core_.is_leader())
+    step(peer_suspected_input{core_.leader_id()});
+}
+
+void local_replica::fail(std::string reason) {
+  if (!failure_.empty())
+    return;
+  failure_ = std::move(reason);
+  owner_.on_failure();
+}
+
+// -- answers --------------------------------------------------------------------------------------------------------
+
+/// During a transfer of leadership, callers must not be sent to this node, and the next leader is not known.
+node_id local_replica::known_leader() const {
+  return failure_.empty() && !core_.is_handing_over() ? core_.leader_id() : node_id{};
+}
+
+node_info local_replica::leader_info() const {
+  auto known = known_leader();
+  return known ? links.describe(known) : node_info{};
+}
+
+std::optional<operation_result> local_replica::refuse_stopped() const {
+  if (stopping_)
+    return operation_result{status::stopping, "this node is stopping"};
+  if (!failure_.empty())
+    return operation_result{status::errored, failure_};
+  return std::nullopt;
+}
+
+std::string local_replica::explain(status code) const {
+  switch (code) {
+    case status::success: return {};
+    case status::node_is_not_leader: return "this node does not lead " + name() + ", or does not accept proposals yet";
+    case status::transfer_in_progress:
+      return "this node hands the leadership of " + name() + " over; repeat the request soon";
+    case status::proposal_queue_full: return name() + " has a full proposal queue; repeat the request later";
+    case status::proposal_timeout:
+      return "the proposal was not committed in " + name() + " in time, but may still be committed";
+    case status::replication_failed:
+      return "this node lost the leadership of " + name() + "; the entries may still be committed";
+    case status::storage_failed: return name() + " could not write its log; other nodes may still commit the entries";
+    case status::active_proposal: return "a leadership transfer of " + name() + " is still in progress";
+    case status::member_not_found: return "the target does not vote in " + name() + ", or there is no other voter";
+    default: return name() + ": " + std::string{to_string(code)};
+  }
+}
+
+std::string local_replica::hint_for(status code) const {
+  if (code == status::node_is_not_leader && known_leader() && !core_.is_leader())
+    return "; " + links.short_name(known_leader()) + " leads it" + links.silent_text();
+  auto may_be_cause =
+    code == status::proposal_timeout || code == status::replication_failed || code == status::node_is_not_leader;
+  return may_be_cause ? links.silent_text() : std::string{};
+}
+
+std::string local_replica::explain_moved(const std::string& reason, std::uint32_t key_hash) const {
+  auto text = name() + ": " + reason;
+  auto map = links.map();
+  const auto* owner = map && key_hash != any_key ? map->route(key_hash) : nullptr;
+  return owner != nullptr && owner->id != id ? text + "; partition " + to_string(owner->id) + " owns it" : text;
+}
+
+} // namespace kommander

@@ -1,0 +1,133 @@
+#include "actors/partition/log_compactor.hpp"
+
+namespace kommander {
+
+void log_compactor::after_delivery() {
+  auto lacks =
+    machine_.halted() && machine_.state().lacks(); // the state machine gets no entries after a restart either
+  auto final_index = lacks ? machine_.settled() : machine_.delivery.handled();
+  plan.handled(final_index, {});
+  plan.machine_needs_nothing(lacks || !machine_.state().last_delivered() ? final_index : log_index{});
+  compact();
+}
+
+void log_compactor::compact() {
+  if (replica_.works() && plan.is_due())
+    choose_tail();
+  while (auto next = replica_.works() ? plan.next() : std::nullopt) {
+    state_ = std::move(next->keep);
+    auto before = replica_.core().log().boundary();
+    if (next->up_to)
+      replica_.step(compact_input{next->up_to});
+    if (replica_.core().log().boundary() != before)
+      return; // the core's output has the new boundary
+    if (next->repeats)
+      return write(before);
+    if (state_)
+      return write({});
+    plan.ended(before.index);
+  }
+}
+
+void log_compactor::on_compacted(const wal_compacted& result) {
+  if (!replica_.works())
+    return;
+  if (result.failure.empty()) {
+    plan.ended(replica_.core().log().boundary().index);
+  } else {
+    plan.failed(replica_.now());
+    replica_.wake(); // a tick repeats the write
+  }
+  compact();
+}
+
+void log_compactor::choose_tail() {
+  const auto& core = replica_.core();
+  watch_.look(core, std::min(core.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
+  auto is_low = disk_.is_low();
+  const auto& needs = watch_.needs(core, exports_, grace_, replica_.now());
+  auto chosen = tail_.choose(needs, plan.sizes(), plan.kept(), is_low);
+  plan.hurry(is_low);
+  plan.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);
+  if (core.is_leader())
+    watch_.note_unneeded(chosen ? chosen->after : core.commit_index());
+  for (const auto& need : needs) {
+    auto session = need.receiver ? core.snapshots_sent().session_of(need.receiver) : 0;
+    if (session == 0 || need.after >= plan.kept() || (chosen && chosen->after <= need.after))
+      continue;
+    std::string why = is_low ? "the leader's disk has no room for the entries after it: free some space"
+                             : "the log grows faster than the transfer: raise snapshot_bytes_per_second or "
+                               "log_tail_bytes_max, or write less";
+    replica_.log.warn("{}: the snapshot for {} is abandoned, because {}", replica_.name(),
+                      replica_.links.short_name(need.receiver), why);
+    watch_.note_problem(need.receiver, "its last snapshot was abandoned, because " + why);
+    replica_.step(snapshot_unavailable_input{need.receiver, session});
+  }
+}
+
+void log_compactor::install(replicated_state state) {
+  state_.reset(); // its index is below the new boundary
+  writes_.install_with({state.index(), state.encode()});
+  plan.installed(state.index(), state.checkpoint());
+  machine_.delivery.installed(std::move(state));
+}
+
+void log_compactor::describe(partition_status& result) {
+  plan.look(replica_.now());
+  result.kept = plan.kept();
+  result.holds = plan.holds();
+  result.log_bytes = plan.log_bytes();
+  result.compaction_stalled_for = plan.stalled_for(replica_.now());
+  switch (plan.limit()) {
+    case compaction_limit::none: break;
+    case compaction_limit::no_durable_index: result.compaction = compaction_obstacle::no_durable_index; break;
+    case compaction_limit::machine: result.compaction = compaction_obstacle::machine_lags; break;
+    case compaction_limit::hold: result.compaction = compaction_obstacle::hold; break;
+    case compaction_limit::failed_write: result.compaction = compaction_obstacle::write_failed; break;
+    case compaction_limit::tail:
+      const auto& core = replica_.core();
+      auto is_sending = core.snapshots_sent().lowest_position(core.log().last()) < core.log().first();
+      result.compaction = is_sending ? compaction_obstacle::snapshot : compaction_obstacle::follower;
+      break;
+  }
+}
+
+// -- holds --------------------------------------------------------------------------------------------------------
+
+void log_compactor::handle(const retain& request, const responder<operation_result>& to) {
+  if (auto stopped = replica_.refuse_stopped())
+    return to(std::move(*stopped));
+  if (!request.owner.pointer)
+    return to({status::invalid_argument, "the owner must not be null"});
+  auto first = replica_.core().log().first();
+  if (request.index && request.index < first)
+    return to({status::snapshot_required, explain_compacted(replica_, request.index)});
+  auto [owner, is_new] =
+    hold_owners_.try_emplace(caf::actor_cast<caf::actor_addr>(request.owner.pointer), last_hold_ + 1);
+  if (is_new) {
+    ++last_hold_;
+    replica_.actor.monitor(request.owner.pointer); // if the owner has already ended, its down message arrives at once
+  }
+  plan.hold(owner->second, request.index ? request.index : first);
+  to({status::success, {}});
+}
+
+void log_compactor::handle(const release& request, const responder<operation_result>& to) {
+  if (!request.owner.pointer)
+    return to({status::invalid_argument, "the owner must not be null"});
+  auto owner = caf::actor_cast<caf::actor_addr>(request.owner.pointer);
+  if (hold_owners_.contains(owner))
+    replica_.actor.demonitor(owner);
+  release_holds(owner);
+  to({status::success, {}});
+}
+
+void log_compactor::release_holds(const caf::actor_addr& owner) {
+  auto found = hold_owners_.extract(owner);
+  if (found.empty())
+    return;
+  plan.release(found.mapped());
+  compact();
+}
+
+} // namespace kommander

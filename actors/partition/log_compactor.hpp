@@ -1,0 +1,84 @@
+/// Stores the library's state beside the log and compacts the log, except for the entries that followers or actors need.
+#pragma once
+
+#include <map>
+
+#include "actors/partition/compaction_core.hpp"
+#include "actors/partition/durable_vote_and_log.hpp"
+#include "actors/partition/machine_driver.hpp"
+#include "actors/partition/replica_watch.hpp"
+
+namespace kommander {
+
+class log_compactor {
+public:
+  log_compactor(local_replica& replica, machine_driver& machine, durable_vote_and_log& writes, replica_watch& watch,
+                const snapshot_export& exports, const partition_parts& parts)
+    : plan{parts, {parts.recovered.boundary.index, kept_index(parts.recovered), machine.state().checkpoint(), {}}},
+      replica_{replica},
+      machine_{machine},
+      writes_{writes},
+      watch_{watch},
+      exports_{exports},
+      disk_{*parts.disk},
+      tail_{parts, parts.tails},
+      grace_{parts.log_tail_grace} {}
+
+  void handle(const retain& request, const responder<operation_result>& to);
+  void handle(const release& request, const responder<operation_result>& to);
+  void release_holds(const caf::actor_addr& owner);
+
+  /// Takes the progress of the state machine, and compacts if that is due.
+  void after_delivery();
+
+  /// Begins the next step, if one is due.
+  void compact();
+
+  /// Writes the present step. Index 0: the boundary stays.
+  void write(log_position boundary) {
+    writes_.compact(std::exchange(state_, std::nullopt), boundary);
+  }
+
+  void on_compacted(const wal_compacted& result);
+
+  /// Decides which entries stay for followers. A transfer ends if the entries after its snapshot cannot stay.
+  void choose_tail();
+
+  /// Gives the share in the node's limit for tails back.
+  void drop_tail() {
+    tail_.choose({}, plan.sizes(), {}, false);
+  }
+
+  /// Replaces the library's state, because the log continues after it.
+  void install(replicated_state state);
+
+  /// True if the log needs no ticks.
+  [[nodiscard]] bool rests() const noexcept {
+    return !tail_.holds() && plan.limit() != compaction_limit::failed_write;
+  }
+
+  void describe(partition_status& result);
+
+  compaction_core plan;
+
+private:
+  local_replica& replica_;
+  machine_driver& machine_;
+  durable_vote_and_log& writes_;
+  replica_watch& watch_;
+  const snapshot_export& exports_;
+  const disk_state& disk_;
+  log_tail tail_;
+  duration grace_;                      ///< Silence of a follower after which it keeps no entries.
+  std::optional<state_snapshot> state_; ///< State that the present step keeps.
+  std::map<caf::actor_addr, hold_id> hold_owners_;
+  hold_id last_hold_ = 0;
+};
+
+/// Returns the error for a request of the compacted entry `wanted`.
+inline std::string explain_compacted(const local_replica& replica, log_index wanted) {
+  return "the log of " + replica.name() + " begins at " + to_string(replica.core().log().first()) + "; entry "
+         + to_string(wanted) + " is compacted away";
+}
+
+} // namespace kommander

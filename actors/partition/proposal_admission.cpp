@@ -1,0 +1,398 @@
+#include "actors/partition/proposal_admission.hpp"
+
+#include <algorithm>
+
+namespace kommander {
+
+namespace {
+
+constexpr std::size_t type_bytes_max = 255;
+
+/// Maximum number of expired tickets that one proposal rolls back.
+constexpr std::size_t expired_tickets_max = 128;
+
+/// Election timeouts between two transfers because of a full disk. Each one blocks reads for a moment.
+constexpr int room_handover_pause = 2;
+
+std::size_t weight_of(const std::string& type, const bytes& payload) {
+  return entry{}.weight() + type.size() + payload.size();
+}
+
+bool closes_session(const propose& request) {
+  return request.payloads.empty() && request.client && request.type == close_session_type;
+}
+
+/// Collects the results of one `propose_batch`.
+struct open_batch {
+  responder<propose_batch_result> to;
+  propose_batch_result result;
+  std::size_t missing = 0;
+};
+
+} // namespace
+
+queue_cost cost_of(const propose& request) noexcept {
+  if (closes_session(request))
+    return small_request;
+  queue_cost cost{request.payloads.size(), 0};
+  for (const auto& payload : request.payloads)
+    cost.bytes += weight_of(request.type, payload);
+  return cost;
+}
+
+queue_cost cost_of(const propose_batch& request) noexcept {
+  queue_cost cost{request.entries.size(), 0};
+  for (const auto& proposed : request.entries)
+    cost.bytes += weight_of(proposed.type, proposed.payload);
+  return cost;
+}
+
+void proposal_admission::handle(propose& request, responder<propose_result> to) {
+  auto cost = cost_of(request);
+  if (auto early = answer_early(request)) {
+    decline(cost);
+    wake_without_room();
+    counters_.count_proposal(early->code, cost.entries);
+    return to(std::move(*early));
+  }
+  auto ticket = issue_ticket();
+  auto decide_within = static_cast<std::uint64_t>(request.decide_within.count());
+  auto decide_before = decide_within == 0 ? 0 : ticket.milliseconds() + decide_within;
+  auto kind = request.auto_commit ? entry_kind::command : entry_kind::prepared;
+  std::vector<proposed_entry> entries;
+  entries.reserve(request.payloads.size());
+  if (closes_session(request))
+    entries.push_back({ticket, entry_kind::noop, request.type, {}, {request.client, request.sequence}});
+  for (auto& payload : request.payloads) {
+    auto content = request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key_hash);
+    entries.push_back({ticket, kind, request.type, std::move(content), {request.client, request.sequence}});
+  }
+  append(std::move(entries), replies::proposer{std::move(to)}, cost);
+}
+
+void proposal_admission::handle(propose_batch& request, responder<propose_batch_result> to) {
+  auto count = request.entries.size();
+  if (request.client && count > session_table::results_max) {
+    budget_.give_back(cost_of(request));
+    return to(propose_batch_result{
+      {count, refusal(status::invalid_argument, "a batch with a client has " + std::to_string(count)
+                                                  + " entries; the maximum is "
+                                                  + std::to_string(session_table::results_max))}});
+  }
+  if (count == 0)
+    return to({});
+  auto batch = std::make_shared<open_batch>(open_batch{std::move(to), {std::vector<propose_result>(count)}, count});
+  for (std::size_t i = 0; i < count; ++i) {
+    auto& from = request.entries[i];
+    propose one{request.partition, std::move(from.type), std::move(from.payload)};
+    one.auto_commit = from.auto_commit;
+    one.expected_generation = from.expected_generation;
+    one.key_hash = from.key_hash;
+    one.client = request.client;
+    one.sequence = request.sequence == 0 ? 0 : request.sequence + i;
+    one.decide_within = from.auto_commit ? std::chrono::milliseconds{0} : request.decide_within;
+    handle(one, [batch, i](propose_result result) {
+      batch->result.results[i] = std::move(result);
+      if (--batch->missing == 0)
+        batch->to(std::move(batch->result));
+    });
+  }
+}
+
+void proposal_admission::handle(const commit_proposal& request, responder<propose_result> to) {
+  decide(request.ticket, request.key_hash, verdict::commit, std::move(to));
+}
+
+/// The rollback of the entry at which the state machine has stopped removes this entry.
+void proposal_admission::handle(const rollback_proposal& request, responder<propose_result> to) {
+  const auto& halt = machine_.halted();
+  auto ticket = request.ticket;
+  auto has_thrown = halt && halt->entry && halt->ticket == ticket; // the entries of a proposal share their ticket
+  auto at = has_thrown ? halt->entry : machine_.skipped(ticket);
+  if (!at || (has_thrown && !replica_.works()))
+    return decide(ticket, request.key_hash, verdict::rollback, std::move(to));
+  budget_.give_back(small_request);
+  auto result_of = [this, ticket, at](const core_reply& reply) {
+    return propose_result{reply.code, ticket, at, replica_.leader_info(), replica_.explain(reply.code)};
+  };
+  if (!has_thrown)
+    return to(result_of({{}, status::success, {}, {}}));
+  if (machine_.seeks_successor()) // the removal would stop each replica that has applied the entry
+    return to(refusal(status::transfer_in_progress, replica_.explain(status::transfer_in_progress)));
+  replica_.log.warn("{}: removing entry {}", replica_.name(), at.value());
+  replica_.step(skip_input{replies_.add(replies::request_of(std::move(to), result_of)), at});
+}
+
+void proposal_admission::decide(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision,
+                                responder<propose_result> to) {
+  if (auto early = answer_early(ticket, key_hash, decision)) {
+    decline(small_request);
+    return to(std::move(*early));
+  }
+  // The state here may be old. The decision is checked again when it is applied.
+  const auto* open = decision == verdict::commit ? machine_.state().tickets().find_undecided(ticket) : nullptr;
+  if (open != nullptr && is_overdue(*open))
+    roll_back_overdue({ticket}); // the next tick would be too late. An earlier commit in the log still wins
+  auto parts = open != nullptr ? open->entries.size() : 1;
+  auto time = issue_ticket();
+  std::vector<proposed_entry> entries;
+  for (std::uint64_t i = 0; i < parts; ++i)
+    entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, decision, i, parts})});
+  append(std::move(entries), replies::proposer{std::move(to)}, small_request);
+}
+
+void proposal_admission::handle(const checkpoint&, responder<propose_result> to) {
+  auto refused = machine_.refuse_now();
+  if (!refused && replica_.core().commit_index() < replica_.core().log().last())
+    refused = operation_result{status::active_proposal,
+                               "earlier proposals of " + replica_.name()
+                                 + " are not committed yet, but a checkpoint covers them; repeat it later"};
+  if (!refused)
+    return append({{issue_ticket(), entry_kind::checkpoint, {}, {}}}, replies::proposer{std::move(to)}, small_request);
+  decline(small_request);
+  replica_.refuse(to, std::move(*refused));
+}
+
+void proposal_admission::append(std::vector<proposed_entry> entries, replies::caller to, queue_cost cost) {
+  replica_.propose({replies_.add(std::move(to), cost), std::move(entries)});
+}
+
+hlc_timestamp proposal_admission::issue_ticket() const {
+  return replica_.ticket_clock.issue(replica_.now());
+}
+
+bool proposal_admission::leads(std::uint32_t key_hash) const {
+  return replica_.core().is_leader() && !replica_.core().is_handing_over() && machine_.restored()
+         && !machine_.seeks_successor() && (key_hash == any_key || moves_.owner().accepts(key_hash, {}));
+}
+
+void proposal_admission::decline(queue_cost cost) {
+  replica_.suspect_leader();
+  budget_.give_back(cost);
+}
+
+// -- undecided proposals --------------------------------------------------------------------------------------------
+
+void proposal_admission::expire_tickets() {
+  if (!replica_.core().is_ready() || expiring_)
+    return;
+  std::vector<hlc_timestamp> tickets;
+  for (const auto& [ticket, open] : machine_.state().tickets().open())
+    if (tickets.size() < expired_tickets_max && is_overdue(open) && !moves_.owner().is_fenced(open.key_hash))
+      tickets.push_back(ticket);
+  if (!tickets.empty())
+    roll_back_overdue(tickets);
+}
+
+bool proposal_admission::is_overdue(const ticket_table::undecided& open) const {
+  return open.decide_before != 0 && open.decide_before <= replica_.ticket_clock.milliseconds(replica_.now());
+}
+
+void proposal_admission::roll_back_overdue(const std::vector<hlc_timestamp>& tickets) {
+  auto time = issue_ticket();
+  std::vector<proposed_entry> entries;
+  for (const auto& ticket : tickets)
+    entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, verdict::rollback})});
+  replica_.log.info("{}: {} manual proposals were not decided in time and are rolled back", replica_.name(),
+                    entries.size());
+  expiring_ = true;
+  auto ended = [this](const auto&) { expiring_ = false; };
+  append(std::move(entries), replies::requester{ended, ended}, {});
+}
+
+std::optional<std::chrono::milliseconds> proposal_admission::next_expiry() const {
+  std::uint64_t first = 0;
+  if (replica_.core().is_leader())
+    for (const auto& [ticket, open] : machine_.state().tickets().open())
+      if (open.decide_before != 0 && (first == 0 || open.decide_before < first))
+        first = open.decide_before;
+  if (first == 0 && !expiring_)
+    return std::nullopt;
+  auto time = replica_.ticket_clock.milliseconds(replica_.now());
+  return std::chrono::milliseconds{expiring_ ? 0 : first - std::min(first, time)};
+}
+
+pending_tickets proposal_admission::list_tickets() const {
+  pending_tickets result;
+  result.code = replica_.works() ? status::success : replica_.refuse_stopped()->code;
+  const auto& all = machine_.state().tickets().open();
+  if (all.size() > listed_tickets_max)
+    result.reason =
+      "these are the oldest of " + std::to_string(all.size()) + " tickets; decide them to see the next ones";
+  for (const auto& [ticket, open] : all) {
+    if (result.tickets.size() == listed_tickets_max)
+      break;
+    std::uint64_t sum = 0;
+    for (const auto& proposed : open.entries)
+      sum += proposed.payload.size();
+    result.tickets.push_back({ticket, open.index, open.entries.size(), sum, open.decide_before});
+  }
+  return result;
+}
+
+// -- refusals -------------------------------------------------------------------------------------------------------
+
+/// Returns a refusal, or the result of an earlier attempt. Empty: the core must decide.
+std::optional<propose_result> proposal_admission::answer_early(const propose& request) const {
+  if (auto refused = refuse_content(request))
+    return refused;
+  if (auto refused = machine_.refuse_now())
+    return refusal(refused->code, std::move(refused->reason));
+  if (request.client) {
+    const auto& state = machine_.state();
+    auto known = state.sessions().look_up({request.client, request.sequence}, state.milliseconds());
+    if (known.what == session_table::knowledge::done && is_applied(known.first.index))
+      return machine_.with_refusal(
+        {status::success, known.first.ticket, known.first.index, replica_.leader_info(), {}});
+  }
+  if (auto moved = moves_.owner().refusal(request.key_hash, request.expected_generation))
+    return refusal(status::partition_moved, replica_.explain_moved(*moved, request.key_hash));
+  if (auto refused = refuse_without_room())
+    return refused;
+  return request.auto_commit ? std::nullopt : refuse_undecided();
+}
+
+std::optional<propose_result> proposal_admission::answer_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
+                                                               verdict decision) const {
+  if (auto refused = machine_.refuse_now())
+    return refusal(refused->code, std::move(refused->reason));
+  if (ticket.time == 0)
+    return refusal(status::invalid_argument, "the ticket must not be 0");
+  const auto& tickets = machine_.state().tickets();
+  const auto& owner = moves_.owner();
+  const auto* known = tickets.find_decided(ticket);
+  if (known != nullptr && known->what == decision && is_applied(known->index))
+    return machine_.with_refusal({status::success, ticket, known->index, replica_.leader_info(), {}});
+  const auto* open = tickets.find_undecided(ticket);
+  if (!owner.serves() || (open != nullptr && owner.is_fenced(open->key_hash)))
+    return refusal(status::partition_moved, replica_.name() + ": proposal " + to_string(ticket)
+                                              + " is moving to another partition; repeat the decision there");
+  if (auto target = tickets.find_moved(ticket); target && open == nullptr)
+    return refusal(status::partition_moved, "proposal " + to_string(ticket) + " has moved from " + replica_.name()
+                                              + " to partition " + to_string(target) + "; repeat the decision there");
+  // With an old map, a node sends the decision to a former owner of the key, which has never seen the proposal.
+  if (open == nullptr && known == nullptr && key_hash != any_key)
+    if (auto moved = owner.refusal(key_hash, {}))
+      return refusal(status::partition_moved, replica_.explain_moved(*moved, key_hash));
+  return std::nullopt;
+}
+
+/// True if the state machine has answered for the entry. Otherwise a repeated request goes through the log, and its
+/// answer comes after the first entry is applied.
+bool proposal_admission::is_applied(log_index index) const noexcept {
+  return std::max(index, machine_.state().taken_over_at()) <= machine_.delivery.handled();
+}
+
+/// Refuses a proposal that is invalid on every node.
+std::optional<propose_result> proposal_admission::refuse_content(const propose& request) const {
+  auto invalid = [this](std::string reason) { return refusal(status::invalid_argument, std::move(reason)); };
+  if (request.payloads.empty() && !closes_session(request))
+    return invalid("a proposal needs at least one payload");
+  if (request.type.size() > type_bytes_max)
+    return invalid("the type has " + std::to_string(request.type.size()) + " bytes; at most 255 are allowed");
+  if (static_cast<bool>(request.client) != (request.sequence != 0))
+    return invalid("client is " + to_string(request.client) + " and sequence " + std::to_string(request.sequence)
+                   + ": set both to at least 1, or both to 0");
+  if (request.key_hash != any_key && request.key_hash > key_hash_max)
+    return invalid("key_hash is " + std::to_string(request.key_hash) + "; the maximum is "
+                   + std::to_string(key_hash_max));
+  auto decide_within = request.decide_within.count();
+  if (decide_within < 0 || (request.auto_commit && decide_within != 0))
+    return invalid("decide_within is " + std::to_string(decide_within)
+                   + " ms: it must not be negative, and must be 0 with auto_commit");
+  return refuse_payloads(request);
+}
+
+std::optional<propose_result> proposal_admission::refuse_payloads(const propose& request) const {
+  const auto& options = replica_.core().options();
+  auto too_large = [this](fmt::format_string<std::size_t&, std::size_t&> text, std::size_t size, std::size_t most) {
+    return refusal(status::payload_too_large, fmt::format(text, size, most) + ": divide it");
+  };
+  std::size_t sum = 0;
+  for (const auto& payload : request.payloads) {
+    if (payload.size() > limits_.payload_bytes_max)
+      return too_large("a payload has {} bytes, but payload_bytes_max is {}", payload.size(),
+                       limits_.payload_bytes_max);
+    sum += weight_of(request.type, payload);
+  }
+  if (sum > proposal_bytes_max)
+    return too_large("the proposal takes {} bytes, but nodes send each other {} at most", sum, proposal_bytes_max);
+  if (sum > options.proposal_queue_bytes_max)
+    return too_large("the proposal takes {} bytes, but proposal_queue_bytes_max is {}", sum,
+                     options.proposal_queue_bytes_max);
+  if (request.payloads.size() > options.proposal_queue_entries_max)
+    return too_large("the proposal has {} payloads, but proposal_queue_entries_max is {}", request.payloads.size(),
+                     options.proposal_queue_entries_max);
+  return std::nullopt;
+}
+
+/// Limits the undecided proposals, because every replica keeps them in memory.
+std::optional<propose_result> proposal_admission::refuse_undecided() const {
+  const auto& tickets = machine_.state().tickets();
+  auto full = [this](std::size_t count, const char* unit, const char* setting, std::size_t most) {
+    return refusal(status::proposal_queue_full, replica_.name() + " has " + std::to_string(count) + unit
+                                                  + " undecided manual proposals, but " + setting + " is "
+                                                  + std::to_string(most) + ": commit or roll back some of them");
+  };
+  if (tickets.open().size() >= limits_.undecided_proposals_max)
+    return full(tickets.open().size(), "", "undecided_proposals_max", limits_.undecided_proposals_max);
+  if (tickets.open_bytes() >= limits_.undecided_bytes_max)
+    return full(tickets.open_bytes(), " bytes of", "undecided_bytes_max", limits_.undecided_bytes_max);
+  return std::nullopt;
+}
+
+propose_result proposal_admission::refusal(status code, std::string reason) const {
+  return {code, {}, {}, replica_.leader_info(), std::move(reason)};
+}
+
+// -- full disks -----------------------------------------------------------------------------------------------------
+
+room_verdict proposal_admission::judge_room() const {
+  const auto& core = replica_.core();
+  const auto* self = std::get_if<leader>(&core.role());
+  if (self == nullptr)
+    return {};
+  return judge_group_room(*self, core.configurations().current(), core.options().self, disk_.is_full(),
+                          last_tick_ - core.options().start_election_timeout);
+}
+
+std::optional<propose_result> proposal_admission::refuse_without_room() const {
+  auto found = judge_room();
+  if (found.full.empty())
+    return std::nullopt;
+  auto reason =
+    replica_.name() + " takes no proposals, because the disk is full on " + replica_.links.short_names(found.full);
+  if (found.successor)
+    return refusal(status::transfer_in_progress, reason + "; a node with room takes over, so repeat the request");
+  if (auto own = disk_.facts().shortage; !own.empty())
+    reason += ": " + own;
+  return refusal(status::disk_full, reason + ". Free space or enlarge the disks, then repeat the request");
+}
+
+/// Wakes a leader, so that it learns the state of the other disks. Disks of the same size fill at the same time.
+void proposal_admission::on_disk_worsened() {
+  if (!replica_.works())
+    return;
+  room_handover_ = std::max(room_handover_, replica_.now() + replica_.core().options().heartbeat_interval);
+  replica_.wake();
+  wake_without_room();
+}
+
+void proposal_admission::wake_without_room() {
+  if (replica_.works() && replica_.core().is_leader() && replica_.core().is_quiesced() && disk_.is_full())
+    for (auto peer : replica_.relied_on())
+      replica_.step(peer_suspected_input{peer});
+}
+
+void proposal_admission::watch_room() {
+  const auto& core = replica_.core();
+  last_tick_ = replica_.now();
+  if (!disk_.is_full() || !core.is_ready() || core.is_handing_over() || last_tick_ < room_handover_)
+    return;
+  if (auto successor = judge_room().successor) {
+    room_handover_ = last_tick_ + room_handover_pause * core.options().end_election_timeout;
+    replica_.step(transfer_input{replies_.new_id(), successor});
+  }
+}
+
+} // namespace kommander

@@ -1,0 +1,80 @@
+/// Turns proposals, decisions and checkpoints into entries, or refuses them with the reason. The leader also rolls back the
+/// proposals that were not decided in time, and hands over if its disk is full.
+#pragma once
+
+#include <vector>
+
+#include "actors/partition/range_mover.hpp"
+#include "actors/partition/room_rule.hpp"
+
+namespace kommander {
+
+class proposal_admission {
+public:
+  proposal_admission(local_replica& replica, machine_driver& machine, replies& callers, const range_mover& moves,
+                     const partition_parts& parts)
+    : replica_{replica},
+      machine_{machine},
+      replies_{callers},
+      moves_{moves},
+      limits_{parts},
+      budget_{*parts.proposals},
+      counters_{*parts.counters},
+      disk_{*parts.disk} {}
+
+  void handle(propose& request, responder<propose_result> to);
+  void handle(propose_batch& request, responder<propose_batch_result> to);
+  void handle(const commit_proposal& request, responder<propose_result> to);
+  void handle(const rollback_proposal& request, responder<propose_result> to);
+  void handle(const checkpoint& request, responder<propose_result> to);
+
+  /// False if this node has stopped leading, or if the key has moved. The forwarder can then find the right leader.
+  [[nodiscard]] bool leads(std::uint32_t key_hash) const;
+
+  /// Returns the charge of a request that this replica does not propose.
+  void decline(queue_cost cost);
+
+  [[nodiscard]] pending_tickets list_tickets() const;
+
+  /// Rolls back the proposals that were not decided in time. Call it with each tick.
+  void expire_tickets();
+
+  /// Returns the time until this leader must roll back a ticket; 0: it is due, or the rollback runs. Unset: no such ticket.
+  [[nodiscard]] std::optional<std::chrono::milliseconds> next_expiry() const;
+
+  /// Hands over to a voter with room if the disk is full. Call it with each tick.
+  void watch_room();
+  void on_disk_worsened();
+
+private:
+  void append(std::vector<proposed_entry> entries, replies::caller to, queue_cost cost);
+  void decide(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision, responder<propose_result> to);
+  void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
+  [[nodiscard]] bool is_overdue(const ticket_table::undecided& open) const;
+  [[nodiscard]] hlc_timestamp issue_ticket() const;
+  [[nodiscard]] std::optional<propose_result> answer_early(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> answer_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
+                                                           verdict decision) const;
+  [[nodiscard]] bool is_applied(log_index index) const noexcept;
+  [[nodiscard]] std::optional<propose_result> refuse_content(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> refuse_payloads(const propose& request) const;
+  [[nodiscard]] std::optional<propose_result> refuse_undecided() const;
+  [[nodiscard]] std::optional<propose_result> refuse_without_room() const;
+  [[nodiscard]] propose_result refusal(status code, std::string reason) const;
+  [[nodiscard]] room_verdict judge_room() const;
+  void wake_without_room();
+
+  local_replica& replica_;
+  machine_driver& machine_;
+  replies& replies_;
+  const range_mover& moves_;
+  const partition_settings& limits_;
+  budget_share& budget_;
+  node_counters& counters_;
+  const disk_state& disk_;
+  bool expiring_ = false; ///< True while a proposal rolls back expired tickets.
+  time_point last_tick_{};
+  time_point room_handover_{}; ///< Earliest time of a transfer because of a full disk.
+};
+
+} // namespace kommander

@@ -1,0 +1,193 @@
+#include "actors/partition/replica_reports.hpp"
+
+#include "actors/partition/quarantine_text.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Time without a leader of partition 0 after which the members that do not answer are logged …
+constexpr std::chrono::seconds missing_log_delay{1};
+/// … and the interval of these log lines.
+constexpr std::chrono::seconds missing_log_interval{10};
+
+/// Minimum time between two log lines about unknown senders.
+constexpr duration unknown_sender_log_interval = std::chrono::minutes{1};
+
+/// Time without an answer of the state machine after which its full disk counts as the cause.
+constexpr duration machine_waits_after = std::chrono::seconds{1};
+
+} // namespace
+
+void replica_reports::report() {
+  const auto& core = replica_.core();
+  const auto& groups = core.configurations();
+  report_quarantine();
+  auto campaigns = !core.is_leader() && !core.has_failed() && !std::holds_alternative<follower>(core.role());
+  if (!std::exchange(campaigned_, campaigns) && campaigns)
+    counters_.elections.add();
+  leadership current;
+  current.leader = core.leader_id();
+  current.term = core.current_term();
+  current.hands_over = core.is_handing_over();
+  current.ready = is_ready();
+  current.settled =
+    current.leader && (core.is_leader() ? current.ready : core.log().term_at(core.commit_index()) == current.term);
+  current.restored = machine_.restored() || machine_.halted();
+  if (replica_.id && machine_.halted())
+    current.halted = machine_.halted()->reason;
+  current.snapshot_required = snapshot_required_ && !core.is_leader();
+  current.votes = groups.current().is_voter(core.options().self) && groups.index() <= core.commit_index();
+  current.restoring = current.restored ? log_index{} : core.applied_index();
+  if (current == reported_)
+    return;
+  if (current.leader != reported_.leader || current.term != reported_.term) {
+    if (core.is_leader()) { // tickets must be above those of former leaders, whatever the clock of this node shows
+      auto at = replica_.now();
+      clocks_.heard(core.options().self, wall_milliseconds(), at);
+      replica_.ticket_clock.advance(clocks_.reached_by_majority(groups.current(), at), at);
+    }
+    replica_.log.info("{}: term {}, leader {}", replica_.name(), current.term.value(),
+                      current.leader ? replica_.links.short_name(current.leader) : "unknown");
+  }
+  reported_ = current;
+  replica_.tell(leader_update{replica_.id, current});
+}
+
+bool replica_reports::is_ready() const noexcept {
+  return replica_.core().is_ready() && !replica_.core().is_handing_over() && !(replica_.id && machine_.halted());
+}
+
+bool replica_reports::report_restored() {
+  if (!machine_.restored() || std::exchange(restored_, true))
+    return false;
+  replica_.tell(restore_finished{replica_.id, machine_.delivery.handled()});
+  return true;
+}
+
+std::string replica_reports::explain_quarantine() const {
+  return quarantine_reason(replica_.core(), damage_, [this](node_id id) { return replica_.links.short_name(id); });
+}
+
+/// The node itself reports a moved log, once for all its partitions.
+void replica_reports::report_quarantine() {
+  const auto& core = replica_.core();
+  auto lacks_entries = core.is_quarantined() || core.doubts().machine_index() > core.log().last();
+  if (std::exchange(quarantined_, lacks_entries) == lacks_entries)
+    return;
+  if (quarantined_)
+    replica_.log.warn("{}: this node's log may lack acknowledged entries, so the replica is quarantined: {}",
+                      replica_.name(), explain_quarantine());
+  else
+    replica_.log.info("{}: this node's log is complete up to index {}, and it votes", replica_.name(),
+                      core.log().last().value());
+}
+
+/// Only partition 0 reports this: it starts first, and its group has all members.
+void replica_reports::report_missing() {
+  auto at = replica_.now();
+  if (replica_.id || replica_.core().leader_id() || missing_log_due_ == time_point{})
+    missing_log_due_ = at + missing_log_delay;
+  if (at < missing_log_due_)
+    return;
+  missing_log_due_ = at + missing_log_interval;
+  for (auto id : replica_.core().awaited())
+    replica_.log.info("waiting for {}", replica_.links.name_of(id));
+}
+
+void replica_reports::note_vote(node_id voter, const vote_reply& vote) {
+  if (vote.clock != 0)
+    clocks_.heard(voter, vote.clock, replica_.now());
+}
+
+void replica_reports::note_heartbeat(const heartbeat& beat) {
+  if (!std::exchange(snapshot_required_, beat.snapshot_required) && beat.snapshot_required)
+    replica_.log.error(
+      "{}: the leader has compacted entries that this replica needs, and its state machine does not export its state. "
+      "The replica stays behind: use a full_state_machine on all nodes, or see the error of the export in the leader's "
+      "log",
+      replica_.name());
+}
+
+/// This is no error: the sender may be a newer leader, and its configuration may still be on its way.
+void replica_reports::note_unknown_sender(node_id sender) {
+  if (replica_.now() < sender_log_due_)
+    return;
+  sender_log_due_ = replica_.now() + unknown_sender_log_interval;
+  replica_.log.info("{}: ignored a leader message from {}, which is not in any known configuration ({} in total)",
+                    replica_.name(), replica_.links.short_name(sender), replica_.core().unknown_senders_rejected());
+}
+
+// -- the status -------------------------------------------------------------------------------------------------------
+
+std::string replica_reports::explain_failure() const {
+  if (!replica_.failure().empty())
+    return replica_.failure();
+  if (machine_.halted())
+    return machine_.halted()->reason;
+  if (!disk_.is_full() || machine_.silent_for().value_or(duration{0}) < machine_waits_after)
+    return {};
+  auto disk = disk_.facts();
+  return disk.machine_is_full ? "the state machine waits for space: " + disk.shortage : std::string{};
+}
+
+partition_status replica_reports::describe(const replica_watch& watch) const {
+  const auto& core = replica_.core();
+  const auto& state = machine_.state();
+  const auto& group = core.configurations().current();
+  auto at = replica_.now();
+  partition_status result;
+  result.partition = replica_.id;
+  result.role = replica_.failure().empty() ? static_cast<raft_role>(core.role().index()) : raft_role::failed;
+  result.term = core.current_term();
+  result.leader = replica_.leader_info();
+  result.first = core.log().first();
+  result.last = core.log().last();
+  result.commit = core.commit_index();
+  result.applied = std::min(core.applied_index(), machine_.delivery.handled());
+  result.waiting_proposals = core.waiting_proposals();
+  result.pending_tickets = state.tickets().open().size();
+  result.sessions = state.sessions().size();
+  result.counted_sessions = state.sessions().counted(replica_.ticket_clock.milliseconds(at));
+  result.checkpoint = state.checkpoint();
+  result.ready = replica_.works() && is_ready();
+  result.votes = group.is_voter(core.options().self);
+  result.restored = machine_.restored();
+  result.quiesced = replica_.works() && core.is_quiesced();
+  result.load.uncommitted_entries = core.is_leader() ? distance(result.commit, result.last) : 0;
+  result.load.uncommitted_bytes = core.uncommitted_bytes();
+  result.load.wal_queue_entries = core.backlog().entries;
+  result.load.wal_queue_bytes = core.backlog().bytes;
+  result.load.waiting_reads = core.waiting_reads();
+  result.load.machine_stalled = machine_.hangs() || machine_.halted_by(halt_cause::silent);
+  auto lacks_data = state.lacks() || machine_.halted_by(halt_cause::lacking); // partition 0 only
+  result.snapshot_required = (snapshot_required_ && !core.is_leader()) || lacks_data;
+  result.quarantine_reason = explain_quarantine();
+  result.quarantined = !result.quarantine_reason.empty();
+  result.failure = explain_failure();
+  result.state_bytes = machine_.state_bytes;
+  result.voters = without_disks(group.voters);
+  result.former_voters = without_disks(group.old_voters);
+  result.stalled_for = watch.stalled_for(at);
+  if (const auto* self = std::get_if<leader>(&core.role()))
+    for (const auto& [id, known] : self->peers) {
+      auto& peer = result.peers.emplace_back();
+      peer.peer = without_disk(id);
+      peer.name = replica_.links.known_name(id);
+      peer.match = known.match();
+      peer.next = known.next();
+      peer.recently_active = known.recently_active;
+      if (known.heard != time_point{} && !core.is_quiesced())
+        peer.silent_for = std::chrono::duration_cast<std::chrono::milliseconds>(at - known.heard);
+      // A new leader knows nothing about a silent peer. The whole log as its lag would be a false alarm.
+      peer.lag = distance(known.heard != time_point{} ? known.match() : known.next() - 1, result.last);
+      peer.state = known.paused() ? catch_up_state::saturated : static_cast<catch_up_state>(known.mode());
+      peer.quarantined = known.quarantined;
+      peer.votes = group.is_voter(id);
+      peer.stalled_for = watch.stalled_for(id, at);
+      peer.problem = watch.problem(id);
+    }
+  return result;
+}
+
+} // namespace kommander

@@ -1,0 +1,139 @@
+#include "actors/partition/replies.hpp"
+
+namespace kommander {
+
+proposal_id replies::add(caller to, std::optional<queue_cost> cost) {
+  return callers_.emplace_hint(callers_.end(), new_id(), waiting{std::move(to), cost, replica_.now()})->first;
+}
+
+void replies::answer(const std::vector<core_reply>& all) {
+  if (!all.empty())
+    settle(all);
+  for (const auto& reply : all)
+    if (auto found = callers_.extract(reply.id); !found.empty()) {
+      found.mapped().reply = reply;
+      if (!try_answer(found.mapped()))
+        late_.push_back(std::move(found.mapped()));
+    }
+  machine_.delivery.forget_outcomes(machine_.settled()); // all callers up to here have their results
+}
+
+void replies::answer_late() {
+  std::erase_if(late_, [this](waiting& late) { return try_answer(late); });
+}
+
+bool replies::try_answer(waiting& next) {
+  return std::visit([&](auto& to) { return to.answer(*this, next.reply); }, next.to);
+}
+
+/// Gives the charges back to the node's budget before the answers, because their callers may propose again at once.
+void replies::settle(const std::vector<core_reply>& all) {
+  auto at = replica_.now();
+  for (const auto& reply : all) {
+    auto found = callers_.find(reply.id);
+    auto cost = found != callers_.end() ? std::exchange(found->second.cost, std::nullopt) : std::nullopt;
+    if (!cost)
+      continue;
+    budget_.give_back(*cost);
+    counters_.count_proposal(reply.code, cost->entries);
+    if (reply.code != status::success)
+      continue;
+    auto took = at - found->second.since;
+    counters_.commits.note(took);
+    meter_.committed(at, took, cost->entries);
+    slow_commits_.note(took);
+  }
+}
+
+void replies::fail_all(status code, const std::string& reason) {
+  auto fail = [&](auto& to) { to.fail(*this, code, reason); };
+  for (const auto& [id, open] : callers_)
+    budget_.give_back(open.cost.value_or(queue_cost{}));
+  for (auto& [id, open] : std::exchange(callers_, {}))
+    std::visit(fail, open.to);
+  for (auto& late : std::exchange(late_, {}))
+    std::visit(fail, late.to);
+}
+
+// -- writes ---------------------------------------------------------------------------------------------------------
+
+bool replies::proposer::answer(replies& from, const core_reply& reply) {
+  const auto& machine = from.machine_;
+  if (!result)
+    result = from.result_of(reply);
+  if (reply.code == status::success && result->code == status::success && reply.index > machine.delivery.handled()) {
+    if (!machine.halted())
+      return false;
+    result->code = status::pending; // no success, because an operator may still remove the entry
+    result->reason = "committed, but not applied on this node: " + machine.halted()->reason;
+  }
+  to(machine.with_refusal(std::move(*result)));
+  return true;
+}
+
+void replies::proposer::fail(const replies&, status code, const std::string& reason) const {
+  to({code, {}, {}, {}, reason});
+}
+
+/// A committed entry can still be refused when it is applied. Its outcome then replaces the core's reply.
+propose_result replies::result_of(const core_reply& reply) {
+  const auto& core = replica_.core();
+  auto result = [&](status code, std::string reason) {
+    return propose_result{code, reply.ticket, reply.index, replica_.leader_info(), std::move(reason)};
+  };
+  if (reply.code == status::success && reply.index <= machine_.delivery.taken_over())
+    return result(status::replication_failed,
+                  "committed, but this replica has installed a snapshot since; the outcome of the request is unknown");
+  if (auto outcome = reply.code == status::success ? machine_.delivery.take_outcome(reply.index) : std::nullopt)
+    return {outcome->code,          outcome->ticket, outcome->index, replica_.leader_info(), std::move(outcome->reason),
+            outcome->first_sequence};
+  if (reply.code == status::proposal_timeout && reply.index <= core.commit_index())
+    return result(reply.code, "the entry is committed in " + replica_.name()
+                                + ", but the state machine of this node has not applied it in time");
+  if (reply.code == status::proposal_queue_full)
+    return result(reply.code, replica_.explain(reply.code) + " (proposal_queue_entries_max is "
+                                + std::to_string(core.options().proposal_queue_entries_max)
+                                + ", proposal_queue_bytes_max is "
+                                + std::to_string(core.options().proposal_queue_bytes_max) + ")");
+  return result(reply.code, replica_.explain(reply.code) + replica_.hint_for(reply.code));
+}
+
+// -- reads ----------------------------------------------------------------------------------------------------------
+
+bool replies::reader::answer(replies& from, const core_reply& reply) const {
+  const auto& replica = from.replica_;
+  const auto& machine = from.machine_;
+  auto is_early = reply.code == status::success && reply.index > machine.delivery.handled();
+  if (is_early && !machine.halted())
+    return false;
+  // The keys may have moved since the request, and another partition may have written them already.
+  auto has_keys = reply.code == status::success && (key_hash != any_key || expected);
+  if (is_early)
+    replica.refuse(to, {status::errored, machine.halted()->reason});
+  else if (auto moved = has_keys ? machine.state().owner().refusal(key_hash, expected) : std::nullopt)
+    replica.refuse(to, {status::partition_moved, replica.explain_moved(*moved, key_hash)});
+  else
+    to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code)});
+  return true;
+}
+
+void replies::reader::fail(const replies& from, status, const std::string&) const {
+  to(
+    {from.replica_.is_stopping() ? status::stopping : status::errored, {}, {}, "the partition has ended on this node"});
+}
+
+/// A read leaves nothing in the log, so the caller may always repeat it.
+std::string replies::explain_read(status code) const {
+  const auto& core = replica_.core();
+  if (code == status::proposal_queue_full)
+    return std::to_string(core.options().waiting_reads_max) + " reads wait in " + replica_.name()
+           + ", the maximum; repeat the read later";
+  if (code == status::proposal_timeout && core.applied_index() < core.commit_index())
+    return machine_.name() + " has not applied the entries before this read in time; repeat the read";
+  if (code == status::proposal_timeout)
+    return "no leader of " + replica_.name() + " was confirmed in time; repeat the read" + replica_.hint_for(code);
+  return code == status::storage_failed ? replica_.name() + " has failed"
+                                        : replica_.explain(code) + replica_.hint_for(code);
+}
+
+} // namespace kommander

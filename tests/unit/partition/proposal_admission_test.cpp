@@ -1,0 +1,63 @@
+/// Proposals that become entries, and those that are refused.
+#define CAF_SUITE proposal_admission
+#include "actors/partition/proposal_admission.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/unit/partition/replying_replica.hpp"
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace {
+
+struct fixture : test::replying_replica {
+  propose_result offer(const propose& request) {
+    parts.proposals->try_take(cost_of(request));
+    test::answer_slot<propose_result> result;
+    submit(part, request, result);
+    CAF_CHECK(parts.proposals->budget().taken() == queue_cost{});
+    return result.value();
+  }
+
+  proposal_admission part{replica, machine, callers, moves, parts};
+};
+
+} // namespace
+
+CAF_TEST(a refused proposal appends nothing and returns its charge) {
+  fixture x;
+  test::answer_slot<control_result> fenced;
+  x.submit(x.moves, x.step_of(ownership_step::fence), fenced);
+  x.parts.payload_bytes_max = 3;
+  auto last = x.core.log().last();
+  CAF_CHECK(x.offer({x.p, "test", "four"}).code == status::payload_too_large);
+  CAF_CHECK(x.offer({x.p, std::string(256, 't'), "a"}).code == status::invalid_argument);
+  propose moving{x.p, "test", "a"};
+  moving.key_hash = key_hash_max;
+  CAF_CHECK(x.offer(moving).code == status::partition_moved);
+  CAF_CHECK(x.core.log().last() == last && !x.part.leads(key_hash_max) && x.part.leads(0));
+}
+
+CAF_TEST(a repeated proposal gets the first result without an entry) {
+  fixture x;
+  propose request{x.p, "test", "a"};
+  request.client = client_id{7};
+  request.sequence = 1;
+  auto first = x.offer(request);
+  auto second = x.offer(request);
+  CAF_CHECK(second.code == status::success && second.ticket == first.ticket && x.core.log().last() == first.index);
+}
+
+CAF_TEST(the leader rolls back a proposal that is not decided in time) {
+  fixture x;
+  propose request{x.p, "test", "a"};
+  request.auto_commit = false;
+  request.decide_within = 300ms;
+  x.offer(request);
+  x.run([&] { x.part.expire_tickets(); });
+  CAF_CHECK(x.part.next_expiry() == 300ms && x.part.list_tickets().tickets.size() == 1);
+  x.tick(300ms);
+  x.run([&] { x.part.expire_tickets(); });
+  CAF_CHECK(!x.part.next_expiry() && x.part.list_tickets().tickets.empty() && x.script->heard.empty());
+}

@@ -1,0 +1,49 @@
+/// Steps of operations, and keys that leave or arrive.
+#define CAF_SUITE range_mover
+#include "tests/unit/partition/replying_replica.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+using namespace kommander;
+
+CAF_TEST(a fence is in effect on the leader before it is committed) {
+  test::replying_replica x;
+  test::answer_slot<control_result> fenced, second;
+  x.run([&] {
+    x.moves.handle(x.step_of(ownership_step::fence), fenced.to());
+    CAF_CHECK(x.moves.owner().is_fenced(key_hash_max) && !x.machine.state().owner().is_fenced(key_hash_max));
+    x.moves.handle(x.step_of(ownership_step::unfence), second.to());
+  });
+  CAF_CHECK(fenced.is(status::success) && second.is(status::active_proposal));
+  CAF_CHECK(x.machine.state().owner().is_fenced(key_hash_max) && !x.moves.owner().is_fenced(0));
+}
+
+CAF_TEST(an export needs its fence and waits for the entries before it) {
+  test::replying_replica x;
+  auto fence = x.step_of(ownership_step::fence);
+  range_export wanted{decode_ownership_change(fence.payload)->what, 1, {}, 100};
+  test::answer_slot<range_part> early, part;
+  x.submit(x.moves, wanted, early);
+  CAF_CHECK(early.is(status::partition_moved));
+  test::answer_slot<control_result> fenced;
+  x.submit(x.moves, fence, fenced);
+  x.script->holds = true;
+  x.write("a");
+  x.submit(x.moves, wanted, part);
+  CAF_CHECK(!part);
+  x.release_machine();
+  CAF_CHECK(part.is(status::success) && part->data.view() == "keys");
+  CAF_CHECK((x.script->heard == test::script_lines{"apply a", "export range", "end export"}));
+}
+
+CAF_TEST(a refused import halts the state machine until the rollback) {
+  test::replying_replica x;
+  x.script->imports = false;
+  test::answer_slot<control_result> imported, discarded;
+  x.submit(x.moves, x.step_of(ownership_step::import, partition_id{2}, x.p), imported);
+  CAF_CHECK(imported.is(status::errored) && imported->index && imported->reason.ends_with("no room"));
+  CAF_CHECK(x.machine.halted_by(halt_cause::refused_import));
+  x.submit(x.moves, x.step_of(ownership_step::discard, partition_id{2}, x.p), discarded);
+  CAF_CHECK(discarded.is(status::success) && !x.machine.halted());
+  CAF_CHECK((x.script->heard == test::script_lines{"import range", "drop range"}));
+}

@@ -1,0 +1,32 @@
+/// Read barriers and queries.
+#define CAF_SUITE read_service
+#include "actors/partition/read_service.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/unit/partition/replying_replica.hpp"
+
+using namespace kommander;
+
+CAF_TEST(a query reaches the state machine after the writes before it) {
+  test::replying_replica x;
+  read_service part{x.replica, x.machine, x.callers};
+  x.script->holds = true;
+  auto index = x.write("a");
+  test::answer_slot<query_result> answer;
+  x.submit(part, query{x.p, bytes{"echo"}}, answer);
+  CAF_CHECK(!answer);
+  x.release_machine();
+  CAF_CHECK(answer.is(status::success) && answer->index == index && answer->answer.view() == "echo");
+}
+
+CAF_TEST(a read is refused with an unknown policy and after a halt) {
+  test::replying_replica x;
+  read_service part{x.replica, x.machine, x.callers};
+  test::answer_slot<read_result> unknown, halted;
+  x.submit(part, read_barrier{x.p, static_cast<read_policy>(9)}, unknown);
+  CAF_CHECK(unknown.is(status::invalid_argument));
+  x.write("poison");
+  x.submit(part, read_barrier{x.p}, halted);
+  CAF_CHECK(halted.is(status::errored) && halted->reason == x.machine.halted()->reason);
+}

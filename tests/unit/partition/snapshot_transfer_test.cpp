@@ -1,0 +1,54 @@
+/// The import of a leader's snapshot, and of the state in a backup.
+#define CAF_SUITE snapshot_transfer
+#include "tests/unit/partition/copying_replica.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+using namespace kommander;
+
+namespace {
+
+struct follower_fixture : test::copying_replica {
+  follower_fixture() : copying_replica{{n1, n2, n3}} {
+    start();
+  }
+
+  /// Receives a snapshot from node 2, with the bytes that a real export has made. Returns its index.
+  log_index receive_snapshot() {
+    test::copying_replica source;
+    source.start();
+    source.write("a");
+    test::answer_slot<state_part> part;
+    source.submit(source.copies, copy_state{p, 1, 0, 4096}, part);
+    snapshot_chunk chunk{1, {part.value().index, raft_term{1}}, {}, {}, 0, part->data, 0, true};
+    chunk.digest = chain_digest(0, chunk);
+    run([&] { replica.step(raft_message{p, n2, n1, raft_term{1}, chunk}); });
+    return part->index;
+  }
+};
+
+} // namespace
+
+CAF_TEST(a snapshot replaces the state and the log after the import) {
+  follower_fixture x;
+  auto index = x.receive_snapshot();
+  CAF_CHECK(x.script->heard == test::script_lines{"import state"});
+  CAF_CHECK(x.machine.state().index() == index && x.core.log().boundary().index == index);
+  CAF_CHECK(x.compactor.plan.kept() == index && x.parts.counters->snapshots_installed.value() == 1);
+}
+
+CAF_TEST(a refused snapshot changes nothing) {
+  follower_fixture x;
+  x.script->imports = false;
+  x.receive_snapshot();
+  CAF_CHECK((x.script->heard == test::script_lines{"import state", "abort import"}));
+  CAF_CHECK(!x.machine.state().index() && !x.core.log().boundary().index && x.replica.works());
+}
+
+CAF_TEST(a restored state with a missing part stops the partition) {
+  follower_fixture x;
+  restored_part part;
+  part.offset = 10;
+  x.run([&] { x.snapshots.deliver_restored(part); });
+  CAF_CHECK(x.replica.failure().find("a part is missing") != std::string::npos && x.script->heard.empty());
+}
