@@ -1,4 +1,4 @@
-# Every folder here that has a CMakeLists.txt is a group of suites; see tests/README.md.
+# Every folder here that has a CMakeLists.txt is a group of suites; see tests/writing.md.
 if(NOT CAF_test_FOUND)
   message(FATAL_ERROR "The tests need CAF's own test headers (caf/test/unit_test.hpp), which Debian's libcaf-dev has. "
                       "Install them, or configure with -DKOMMANDER_TESTS=OFF.")
@@ -15,6 +15,12 @@ endif()
 add_library(kommander_test_main OBJECT support/main.cpp)
 target_link_libraries(kommander_test_main PRIVATE kommander_as_core_test PUBLIC CAF::test CAF::io)
 target_include_directories(kommander_test_main PRIVATE "${PROJECT_SOURCE_DIR}")
+
+if(KOMMANDER_SANITIZE STREQUAL "thread" AND kommander_caf STREQUAL "v0_17") # see sanitizers.md
+  add_library(kommander_caf_order OBJECT support/races/caf_order_v0_17.cpp)
+  target_link_libraries(kommander_caf_order PRIVATE kommander_flags CAF::core)
+  target_sources(kommander INTERFACE "$<BUILD_INTERFACE:$<TARGET_OBJECTS:kommander_caf_order>>")
+endif()
 
 # kommander_join(<variable> <program> <helpers> <file>...): returns sources that include these test files, 32 each. The compiler
 # then instantiates their common templates once, which halves its time. Each test file gets a namespace of its own, so all their
@@ -108,7 +114,9 @@ function(kommander_tests name)
   if(tests_READS_CHECKOUT)
     target_compile_definitions(test-${name} PRIVATE KOMMANDER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   endif()
-  if(tests_OPTIMIZED)
+  if(tests_OPTIMIZED AND KOMMANDER_SANITIZE) # actors are not optimized there
+    kommander_compile_as(test-${name} core)
+  elseif(tests_OPTIMIZED)
     kommander_compile_as(test-${name} actor)
   elseif("kommander" IN_LIST tests_LINK)
     kommander_compile_as(test-${name} actor_test)
@@ -133,6 +141,14 @@ function(kommander_tests name)
     set_tests_properties(${suite} PROPERTIES TIMEOUT ${ctest_timeout} FAIL_REGULAR_EXPRESSION "tests:   0")
     set_property(GLOBAL APPEND PROPERTY kommander_suites "${suite} ${kind} ${tests_TIMEOUT} test-${name}")
   endforeach()
+endfunction()
+
+# kommander_skip(<name> <reason>): stands for the suites that this configuration does not build. It counts as one skipped test.
+function(kommander_skip name reason)
+  message(STATUS "The suite ${name} is skipped: ${reason}")
+  add_test(NAME ${name} COMMAND "${CMAKE_COMMAND}" -E echo "SKIPPED: ${reason}")
+  set_tests_properties(${name} PROPERTIES SKIP_REGULAR_EXPRESSION "SKIPPED: ")
+  set_property(GLOBAL APPEND PROPERTY kommander_suites "${name} shared 1 kommander_test_main")
 endfunction()
 
 file(GLOB_RECURSE suite_folders CONFIGURE_DEPENDS CMakeLists.txt)

@@ -43,16 +43,19 @@ for target in $targets; do
   eval "process_$target=$!"
 done
 
-result=0
+passed=0
+failed=0
 for target in $targets; do
   if eval "wait \$process_$target"; then
     tried=$(sed -n 's/^stat::number_of_executed_units: *//p' "$work/$target.log")
+    passed=$((passed + 1))
     say "$target: nothing found in $tried inputs"
   else
-    result=1
+    failed=$((failed + 1))
     say "$target: FOUND SOMETHING. The end of build/$preset/$target.log:"
     tail -n 40 "$work/$target.log" | sed 's/^/    | /'
     say "    Again: build/$preset/tests/fuzz/fuzz-$target FILE, with the file in build/$preset/findings/ that the log names"
   fi
 done
-exit $result
+say "$passed passed, $failed failed, 0 skipped"
+[ "$failed" -eq 0 ]

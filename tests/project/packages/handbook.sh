@@ -38,7 +38,7 @@ await() {
 }
 
 step "certificates"
-block certificates net/README.md >"$work/commands"
+block certificates net/tls.md >"$work/commands"
 block new-certificate $handbook >>"$work/commands"
 (cd "$work/certificates" && bash -eu "$work/commands") >"$work/output" 2>&1 || { cat "$work/output"; exit 1; }
 
@@ -101,5 +101,5 @@ if command -v promtool >/dev/null; then
     promtool check metrics <"$work/metrics-$node"
   done
 else
-  echo "promtool (package prometheus) is not installed: only the names of the metrics are checked"
+  skip "promtool (package prometheus) is not installed, so only the names of the metrics are checked"
 fi

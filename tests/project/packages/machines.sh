@@ -4,6 +4,7 @@ set -eu
 packages=$1
 checkout=$2
 
+# skip <reason>: ends the script. Its test counts as skipped, as with tests/support/skip.hpp.
 skip() {
   echo "SKIPPED: $1"
   exit 0

@@ -3,32 +3,17 @@
 #define CAF_SUITE packages
 #include <caf/test/unit_test.hpp>
 
-#include <array>
-#include <cstdio>
-#include <cstdlib>
-#include <memory>
 #include <string>
+
+#include "tests/support/shell.hpp"
+#include "tests/support/skip.hpp"
 
 namespace {
 
 const std::string scripts = KOMMANDER_SOURCE_DIR "/tests/project/packages/";
 
-struct finished {
-  int status = 0;
-  std::string output;
-
-  [[nodiscard]] bool says(const std::string& text) const {
-    return output.find(text) != std::string::npos;
-  }
-};
-
-finished run(const std::string& command) {
-  finished result;
-  std::unique_ptr<FILE, int (*)(FILE*)> pipe{popen((command + " 2>&1").c_str(), "r"), nullptr};
-  std::array<char, 4096> chunk{};
-  while (pipe && fgets(chunk.data(), chunk.size(), pipe.get()) != nullptr)
-    result.output += chunk.data();
-  result.status = pclose(pipe.release());
+kommander::test::shell_result run(const std::string& command) {
+  auto result = kommander::test::run_shell(command);
   CAF_MESSAGE(command << "\n" << result.output);
   return result;
 }
@@ -43,13 +28,13 @@ const std::string& packages() {
   return folder;
 }
 
-/// Runs a script as the first process of its own process namespace. So all its machines end with it. Checks the exit
-/// status, unless this machine permits no namespaces.
+/// Runs a script as the first process of its own process namespace. So all its machines end with it. The output
+/// goes to the log, so a line "SKIPPED: reason" of the script marks the test as skipped.
 void run_on_machines(const std::string& script) {
   auto result = run("unshare --mount --uts --net --pid --fork --kill-child --mount-proc sh " + scripts + script + " "
                     + packages() + " " KOMMANDER_SOURCE_DIR);
-  if (result.says("SKIPPED") || result.says("unshare failed"))
-    CAF_MESSAGE("SKIPPED: this test needs the right to make namespaces and to mount an overlay");
+  if (result.says("unshare failed"))
+    kommander::test::skip("the test needs the right to make namespaces");
   else
     CAF_CHECK_EQUAL(result.status, 0);
 }
@@ -64,7 +49,7 @@ CAF_TEST(the packages name what they need and what they contain) {
   CAF_CHECK(fields.says("librocksdb7") || fields.says("librocksdb9")); // Debian 12, 13
   auto server =
     run("p=$(ls " + packages() + "/kommander-server*.deb); dpkg-deb --field $p Depends; dpkg-deb --contents $p");
-  CAF_CHECK(server.says("librocksdb") != server.says("copyright.rocksdb")); // it needs RocksDB, or contains it
+  CAF_CHECK(server.says("librocksdb")); // so the server gets the updates of the system
   auto files = run("for p in " + packages() + "/*.deb; do dpkg-deb --contents $p; done");
   for (const auto* part :
        {"./usr/lib/libkommander.a", "./usr/include/kommander/kommander.hpp", "./usr/lib/cmake/kommander/",

@@ -7,7 +7,7 @@ manifest=$checkout/examples/server/kubernetes.yml
 install_packages
 
 mkdir "$work/certificates"
-block certificates net/README.md >"$work/commands"
+block certificates net/tls.md >"$work/commands"
 block kubernetes-certificates examples/server/handbook/kubernetes.md >>"$work/commands"
 (cd "$work/certificates" && bash -eu "$work/commands") >"$work/output" 2>&1 || { cat "$work/output"; exit 1; }
 

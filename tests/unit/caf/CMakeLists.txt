@@ -3,4 +3,6 @@
 kommander_tests(own_types SOURCES own_types_test.cpp host.cpp LINK kommander::kommander REAL_TIME SINGLE_FILES)
 if(kommander_caf STREQUAL "v1")
   kommander_tests(caf_registry SOURCES registry_test_v1.cpp)
+else()
+  kommander_skip(caf_registry "it tests a part of CAF 1.x")
 endif()

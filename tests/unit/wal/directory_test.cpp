@@ -5,11 +5,13 @@
 #include <fcntl.h>
 #include <spdlog/sinks/ostream_sink.h>
 #include <spdlog/spdlog.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
 #include <sstream>
 
+#include "tests/support/skip.hpp"
 #include "tests/unit/wal/support.hpp"
 #include "wal/rocksdb/rocksdb_wal.hpp"
 
@@ -103,10 +105,19 @@ CAF_TEST(a directory without permission is refused by name) {
   temporary_directory parent;
   std::filesystem::create_directory(parent / "log");
   CAF_REQUIRE_EQUAL(::chmod((parent / "log").c_str(), 0500), 0);
-  if (::geteuid() == 0)
-    CAF_CHECK(rocksdb_wal(parent / "log")().ok()); // permissions do not restrict root
-  else
-    CAF_CHECK(contains(refusal_to_open(parent / "log"), "Permission denied"));
+  // Permissions do not restrict root, so its thread uses files as another user.
+  constexpr uid_t other_user = 65534;
+  auto own_user = ::geteuid();
+  if (own_user == 0) {
+    if (::chown(parent.path().c_str(), other_user, 0) != 0 || ::chown((parent / "log").c_str(), other_user, 0) != 0)
+      return kommander::test::skip("root cannot act as another user on this machine");
+    ::setfsuid(other_user);
+  }
+  auto refusal = refusal_to_open(parent / "log");
+  ::setfsuid(own_user);
+  CAF_CHECK(contains(refusal, "Permission denied"));
+  if (own_user == 0)
+    CAF_CHECK(rocksdb_wal(parent / "log")().ok());
 }
 
 // -- other users -------------------------------------------------------------------------------------------------
@@ -172,7 +183,9 @@ CAF_TEST(a log without syncs logs a warning when it is opened) {
   auto before = spdlog::default_logger();
   auto sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(lines);
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("test", sink));
+  spdlog::drop("kommander.wal");
   auto log = open(rocksdb_wal(parent / "log", {false}));
+  spdlog::drop("kommander.wal");
   spdlog::set_default_logger(before);
   CAF_CHECK(contains(lines.str(), "sync_writes = false"));
   CAF_CHECK(contains(lines.str(), parent / "log"));

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <thread>
 
+#include "tests/support/skip.hpp"
 #include "tests/unit/wal/watched_segments.hpp"
 
 using namespace wal_test;
@@ -80,8 +81,8 @@ CAF_TEST(earlier content of the buffer never takes the place of zeros) {
   }
 }
 
-#ifdef STATX_DIOALIGN
 CAF_TEST(the real disk bypasses the page cache exactly where the file system supports it) {
+#ifdef STATX_DIOALIGN
   for (auto in_memory : {false, true}) {
     temporary_directory directory{in_memory};
     segment_disk disk;
@@ -93,8 +94,10 @@ CAF_TEST(the real disk bypasses the page cache exactly where the file system sup
     auto is_direct = disk.open_direct(*file, direct) == 0 && (::fcntl(direct->descriptor(), F_GETFL) & O_DIRECT) != 0;
     CAF_CHECK_EQUAL(is_direct, unit != 0 && unit <= direct_block_bytes);
   }
-}
+#else
+  kommander::test::skip("the headers of this system lack STATX_DIOALIGN");
 #endif
+}
 
 CAF_TEST(direct writes begin behind the cached part of each file) {
   CAF_CHECK_EQUAL(direct_writes_of({100, 100}, {true, mebibyte}), 0u);

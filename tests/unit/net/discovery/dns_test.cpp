@@ -27,7 +27,7 @@ bool system_knows_localhost() {
   auto hosts = net::resolve("localhost").hosts;
   auto knows = std::ranges::find(hosts, "127.0.0.1") != hosts.end();
   if (!knows)
-    CAF_MESSAGE("skipped: this machine cannot say what localhost is");
+    kommander::test::skip("this machine does not resolve localhost to 127.0.0.1");
   return knows;
 }
 

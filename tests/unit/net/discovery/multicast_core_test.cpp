@@ -17,7 +17,7 @@ constexpr duration interval = 1s;
 
 multicast_core make_core(std::uint64_t id, std::size_t known_max = 8, std::uint32_t seed = 1) {
   return {
-    {node_id{id}, {"10.0.0." + std::to_string(id), 7000}}, id * 100, {interval, 4, known_max}, std::minstd_rand{seed}};
+    {node_id{id}, {"10.0.0." + std::to_string(id), 7000}}, id * 100, {interval, 4, known_max}, seeded_random{seed}};
 }
 
 announcement from(std::uint64_t id, bool asks = false) {

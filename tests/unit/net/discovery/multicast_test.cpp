@@ -76,12 +76,10 @@ std::string missing() {
   return "packets to the group do not come back";
 }
 
-/// True, with a word, if this machine does not let packets of a group come back to it.
-bool skipped() {
+/// Skips the test and returns true if packets of a group do not come back to this machine.
+bool lacks_multicast() {
   static const auto problem = missing();
-  if (!problem.empty())
-    CAF_MESSAGE("SKIPPED, for multicast does not work here: " << problem);
-  return !problem.empty();
+  return skipped("multicast", problem);
 }
 
 using thread_set = std::set<std::filesystem::path>;
@@ -100,7 +98,7 @@ thread_set threads(const thread_set& known = {}) {
 CAF_TEST_FIXTURE_SCOPE(on_one_machine, fixture)
 
 CAF_TEST(two nodes find each other) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   participant x{system, node(1), quick()};
   participant y{system, node(2), quick()};
@@ -109,7 +107,7 @@ CAF_TEST(two nodes find each other) {
 }
 
 CAF_TEST(three nodes find each other and one that goes is forgotten and one that returns elsewhere is found there) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   participant x{system, node(1), quick("secret")};
   participant y{system, node(2), quick("secret")};
@@ -132,7 +130,7 @@ CAF_TEST(three nodes find each other and one that goes is forgotten and one that
 }
 
 CAF_TEST(other clusters and other keys are ignored and counted) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   participant x{system, node(1), quick()};
   participant other_cluster{system, node(2), quick(), "there"};
@@ -148,7 +146,7 @@ CAF_TEST(other clusters and other keys are ignored and counted) {
 }
 
 CAF_TEST(malformed packets are counted and have no effect) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   participant x{system, node(1), quick()};
   auto socket = net::multicast_socket::open(quick());
@@ -168,7 +166,7 @@ CAF_TEST(malformed packets are counted and have no effect) {
 }
 
 CAF_TEST(when a discovery has stopped it tells nothing and its thread ends) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   auto before = threads();
   {
@@ -211,7 +209,7 @@ CAF_TEST(settings that make no sense are named with their value) {
 }
 
 CAF_TEST(a discovery is started once) {
-  if (skipped())
+  if (lacks_multicast())
     return;
   participant x{system, node(1), quick()};
   CAF_CHECK(!x.discovery->start(system, context_of(node(1), x.found)));

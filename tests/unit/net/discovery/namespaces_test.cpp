@@ -154,12 +154,6 @@ private:
   std::string problem_;
 };
 
-bool skipped(const virtual_network& x) {
-  if (!x.problem().empty())
-    CAF_MESSAGE("SKIPPED: " << x.problem());
-  return !x.problem().empty();
-}
-
 multicast_options quick() {
   multicast_options x;
   x.interval = 100ms;
@@ -196,7 +190,7 @@ CAF_TEST(nodes on one bridge find each other by the addresses of their packets) 
   config cfg;
   caf::actor_system system{cfg};
   virtual_network network{3};
-  if (skipped(network))
+  if (skipped("network namespaces", network.problem()))
     return;
   participant x{system, network[0], node(0, "0.0.0.0")};
   participant y{system, network[1], node(1, "0.0.0.0")};
@@ -212,7 +206,7 @@ CAF_TEST(a node that is cut off is forgotten and found again) {
   config cfg;
   caf::actor_system system{cfg};
   virtual_network network{2};
-  if (skipped(network))
+  if (skipped("network namespaces", network.problem()))
     return;
   participant x{system, network[0], node(0, "0.0.0.0")};
   participant y{system, network[1], node(1, "0.0.0.0")};
@@ -230,7 +224,7 @@ CAF_TEST(a node at a loopback address is not told of on the network) {
   config cfg;
   caf::actor_system system{cfg};
   virtual_network network{2};
-  if (skipped(network))
+  if (skipped("network namespaces", network.problem()))
     return;
   participant x{system, network[0], node(0, "0.0.0.0")};
   participant local{system, network[1], node(2, "127.0.0.1")};

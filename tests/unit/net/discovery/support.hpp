@@ -2,7 +2,8 @@
 #pragma once
 
 #include "kommander/raft.hpp"
-#include "tests/unit/net/eventually.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/skip.hpp"
 
 #include <condition_variable>
 #include <mutex>
@@ -14,6 +15,7 @@ using namespace kommander;
 
 using kommander::test::eventually;
 using kommander::test::patience;
+using kommander::test::skipped;
 
 struct config : caf::actor_system_config {
   config() {

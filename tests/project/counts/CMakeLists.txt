@@ -1,0 +1,1 @@
+kommander_tests(counts SOURCES counts_test.cpp LINK kommander_flags READS_CHECKOUT)
