@@ -20,7 +20,7 @@ bench_cluster::~bench_cluster() {
 std::vector<int> bench_cluster::processes() const {
   std::vector<int> result{::getpid()};
   for (const auto& x : children)
-    result.push_back(x.id());
+    result.push_back(x.pid());
   return result;
 }
 
@@ -47,7 +47,7 @@ std::unique_ptr<bench_cluster> start_cluster(bench_options options, std::uint32_
     options.ports = {free_port(), free_port(), free_port()};
     result->ports = options.ports;
     for (std::uint32_t node = 2; node <= 3; ++node)
-      result->children.emplace_back(node_arguments(options, node, partitions, options.forwards && node == 2));
+      result->children.push_back(start_copy(node_arguments(options, node, partitions, options.forwards && node == 2)));
   }
   options.may_lead = !options.forwards;
   result->config = std::make_unique<node_config>(options, 1);

@@ -15,7 +15,7 @@ namespace kommander::bench {
 /// Three nodes: one in this process and two in others, or all in this process.
 struct bench_cluster {
   std::vector<std::uint16_t> ports; ///< Ports of the nodes that are processes.
-  std::vector<child_process> children;
+  std::vector<child> children;
   std::unique_ptr<node_config> config;
   std::unique_ptr<caf::actor_system> system;
   std::vector<raft_actor> nodes;                          ///< Nodes in this process. The first one leads.

@@ -38,7 +38,7 @@ public:
   void start(std::uint32_t node) {
     auto options = options_;
     options.client_port = client_ports_[node - 1];
-    processes_[node - 1] = child_process{node_arguments(options, node, 1, true)};
+    processes_[node - 1] = start_copy(node_arguments(options, node, 1, true));
     handles_[node - 1] = raft_actor{};
   }
 
@@ -73,7 +73,7 @@ public:
 
 private:
   bool propose_at(std::uint32_t node, bool forwards) {
-    if (processes_[node - 1].id() == 0)
+    if (processes_[node - 1].pid() == 0)
       return false;
     auto& handle = handles_[node - 1];
     if (!handle) {
@@ -93,7 +93,7 @@ private:
 
   caf::scoped_actor self_;
   bench_options options_;
-  std::array<child_process, 3> processes_;
+  std::array<child, 3> processes_;
   std::array<raft_actor, 3> handles_;
   std::array<std::uint16_t, 3> client_ports_{};
 };

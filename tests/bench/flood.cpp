@@ -27,7 +27,7 @@ double sum_of_terms(const bench_cluster& cluster) {
   return sum;
 }
 
-child_process start_flooder(const bench_options& options, const bench_cluster& cluster) {
+child start_flooder(const bench_options& options, const bench_cluster& cluster) {
   std::vector<std::string> arguments{"--flooder",
                                      "--flood-rate",
                                      std::to_string(options.flood_rate),
@@ -38,7 +38,7 @@ child_process start_flooder(const bench_options& options, const bench_cluster& c
                                      "--ports"};
   for (auto x : cluster.ports)
     arguments.push_back(std::to_string(x));
-  return child_process{arguments};
+  return start_copy(arguments);
 }
 
 /// Returns the processor time that all nodes use in the next `seconds`, in seconds.
@@ -60,7 +60,7 @@ void measure_unloaded(const bench_options& options, const bench_cluster& cluster
   auto attacker = start_flooder(options, cluster);
   std::this_thread::sleep_for(std::chrono::duration<double>{options.warm_up_seconds});
   auto flooded = cpu_used(cluster, options.seconds);
-  attacker.wait();
+  attacker.await_end(std::chrono::hours{24});
   json_line{}
     .add("bench", "flood_unloaded")
     .add("security", security_of(options))
@@ -74,9 +74,9 @@ void measure_unloaded(const bench_options& options, const bench_cluster& cluster
 double measure(const bench_options& options, const bench_cluster& cluster, const load_plan& plan, bool is_flooded) {
   auto terms = sum_of_terms(cluster);
   auto resident = cluster.largest_resident_bytes();
-  auto attacker = is_flooded ? start_flooder(options, cluster) : child_process{};
+  auto attacker = is_flooded ? start_flooder(options, cluster) : child{};
   auto got = run_load(*cluster.system, cluster.nodes.front(), plan, cluster.processes());
-  attacker.wait();
+  attacker.await_end(std::chrono::hours{24});
   auto rate = static_cast<double>(got.committed) / got.seconds;
   json_line{}
     .add("bench", "flood")

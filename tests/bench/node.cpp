@@ -10,7 +10,7 @@
 
 #include "kommander/testing/in_process_network.hpp"
 #include "tests/bench/split.hpp"
-#include "tests/unit/net/certificates.hpp"
+#include "tests/support/certificates.hpp"
 
 namespace kommander::bench {
 

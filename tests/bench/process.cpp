@@ -1,11 +1,5 @@
 #include "tests/bench/process.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <signal.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -14,47 +8,9 @@
 
 namespace kommander::bench {
 
-child_process::child_process(const std::vector<std::string>& arguments) {
-  auto parent = ::getpid();
-  pid_ = ::fork();
-  if (pid_ != 0)
-    return;
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  if (::getppid() != parent)
-    ::_exit(1);
-  std::vector<char*> raw{const_cast<char*>("kommander-bench")};
-  for (const auto& x : arguments)
-    raw.push_back(const_cast<char*>(x.c_str()));
-  raw.push_back(nullptr);
-  ::execv("/proc/self/exe", raw.data());
-  ::_exit(127);
-}
-
-child_process::child_process(child_process&& other) noexcept : pid_{std::exchange(other.pid_, 0)} {
-  // nop
-}
-
-child_process& child_process::operator=(child_process&& other) noexcept {
-  std::swap(pid_, other.pid_);
-  return *this;
-}
-
-child_process::~child_process() {
-  kill();
-}
-
-void child_process::kill() {
-  if (pid_ <= 0)
-    return;
-  ::kill(pid_, SIGKILL);
-  ::waitpid(pid_, nullptr, 0);
-  pid_ = 0;
-}
-
-void child_process::wait() {
-  if (pid_ > 0)
-    ::waitpid(pid_, nullptr, 0);
-  pid_ = 0;
+child start_copy(std::vector<std::string> arguments) {
+  arguments.insert(arguments.begin(), "/proc/self/exe");
+  return child{{.arguments = std::move(arguments), .output = {}}};
 }
 
 double cpu_seconds(pid_t process) {
@@ -75,18 +31,6 @@ double resident_bytes(pid_t process) {
   double resident = 0;
   file >> total >> resident;
   return resident * static_cast<double>(::sysconf(_SC_PAGESIZE));
-}
-
-std::uint16_t free_port() {
-  auto fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  ::bind(fd, reinterpret_cast<sockaddr*>(&address), size);
-  ::getsockname(fd, reinterpret_cast<sockaddr*>(&address), &size);
-  ::close(fd);
-  return ntohs(address.sin_port);
 }
 
 } // namespace kommander::bench

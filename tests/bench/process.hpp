@@ -7,37 +7,21 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/child.hpp"
+#include "tests/support/ports.hpp"
+
 namespace kommander::bench {
 
-/// Another process of this program. It ends with SIGKILL at the end of this object, or when this process dies.
-class child_process {
-public:
-  child_process() = default;
-  explicit child_process(const std::vector<std::string>& arguments);
-  child_process(child_process&& other) noexcept;
-  child_process& operator=(child_process&& other) noexcept;
-  ~child_process();
+using test::child;
+using test::free_port;
 
-  void kill();
-
-  /// Waits until the process ends by itself.
-  void wait();
-
-  [[nodiscard]] pid_t id() const noexcept {
-    return pid_;
-  }
-
-private:
-  pid_t pid_ = 0;
-};
+/// Starts another process of this program. It writes to the outputs of this process.
+child start_copy(std::vector<std::string> arguments);
 
 /// Returns the processor time of a process so far, in seconds. 0: the process has ended.
 double cpu_seconds(pid_t process);
 
 /// Returns the resident memory in bytes. 0: the process has ended.
 double resident_bytes(pid_t process);
-
-/// Returns an unused TCP port of the loopback interface.
-std::uint16_t free_port();
 
 } // namespace kommander::bench

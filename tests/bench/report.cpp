@@ -1,28 +1,32 @@
 #include "tests/bench/report.hpp"
 
-#include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 
 namespace kommander::bench {
 
 json_line& json_line::add(std::string_view name, std::string_view value) {
-  fields_ += fmt::format("{}\"{}\":\"{}\"", fields_.empty() ? "" : ",", name, value);
+  fields_.emplace_back(name, std::string{value});
   return *this;
 }
 
 json_line& json_line::add(std::string_view name, double value) {
-  auto digits = fmt::format("{:.3f}", value);
-  digits.erase(digits.find_last_not_of('0') + 1);
-  if (digits.back() == '.')
-    digits.pop_back();
-  fields_ += fmt::format("{}\"{}\":{}", fields_.empty() ? "" : ",", name, digits);
+  auto rounded = std::round(value * 1000) / 1000;
+  if (std::abs(rounded) < 1e18 && rounded == std::trunc(rounded))
+    fields_.emplace_back(name, static_cast<std::int64_t>(rounded));
+  else
+    fields_.emplace_back(name, rounded);
   return *this;
 }
 
 void json_line::print() const {
-  std::printf("{%s}\n", fields_.c_str());
+  auto line = nlohmann::ordered_json::object();
+  for (const auto& field : fields_)
+    std::visit([&](const auto& value) { line[field.first] = value; }, field.second);
+  std::puts(line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace).c_str());
   std::fflush(stdout);
 }
 

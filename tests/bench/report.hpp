@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <variant>
 #include <vector>
 
 namespace kommander::bench {
@@ -18,7 +20,7 @@ public:
   void print() const;
 
 private:
-  std::string fields_;
+  std::vector<std::pair<std::string, std::variant<std::string, std::int64_t, double>>> fields_;
 };
 
 /// Returns the value at quantile `q` in [0, 1] of unsorted samples. 0: no samples. Reorders the samples.

@@ -68,12 +68,6 @@ struct clocked_cluster : virtual_cluster {
     scheduler.run_for(11s);
     return holds && open_tickets() <= known;
   }
-
-  void restart_all() {
-    for (std::size_t i = 1; i <= 3; ++i)
-      crash(i);
-    start_all();
-  }
 };
 
 } // namespace

@@ -2,7 +2,7 @@
 #define CAF_SUITE cluster_detours
 
 #include "kommander/client.hpp"
-#include "tests/cluster/word_list.hpp"
+#include "tests/support/cluster/word_list.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -25,7 +25,7 @@ void separate(word_cluster& x, std::size_t one, std::size_t other) {
 }
 
 partition_status status_at(word_cluster& x, std::size_t number) {
-  return x.get<partition_status>(number, get_partition_status{p});
+  return x.answer(number, get_partition_status{p});
 }
 
 } // namespace
@@ -37,8 +37,8 @@ CAF_TEST(a node that is cut off only from the leader sends its requests through 
   separate(x, leader, far);
   std::string words;
   for (auto round = 0; round < 2; ++round) { // while it still knows the leader, and after its election timeout
-    CAF_CHECK_EQUAL(x.get<propose_result>(far, propose{p, "a", "x"}).reason, "");
-    CAF_CHECK(x.get<propose_batch_result>(far, propose_batch{p, {{"a", bytes{"y"}}}}).results.at(0).index);
+    CAF_CHECK_EQUAL(x.answer(far, propose{p, "a", "x"}).reason, "");
+    CAF_CHECK(x.answer(far, propose_batch{p, {{"a", bytes{"y"}}}}).results.at(0).index);
     words += "x y ";
     CAF_CHECK_EQUAL(words_at(x, far), words);
     CAF_CHECK_EQUAL(words_at(x, far, read_policy::follower), words);
@@ -58,7 +58,7 @@ CAF_TEST(a node finds the only third node that reaches the leader) {
   separate(x, others[0], leader);
   separate(x, others[0], others[1]);
   separate(x, others[2], leader);
-  CAF_CHECK_EQUAL(x.get<propose_result>(others[0], propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(others[0], propose{p, "a", "x"}).reason, "");
   CAF_CHECK_EQUAL(words_at(x, others[0]), "x ");
 }
 
@@ -87,14 +87,14 @@ CAF_TEST(a node that has repeated a request does not hide that its first attempt
   propose once{.partition = p, .type = "a", .payloads = "x", .client = client_id{7}, .sequence = 1};
   auto answer = x.ask<propose_result>(x.node(asker), once);
   x.wait_until([&] { return words_at(x, leader) == "x "; }, "the word is applied");
-  CAF_CHECK_EQUAL(x.get<propose_result>(leader, close_session(p, client_id{7}, 2)).reason, "");
+  CAF_CHECK_EQUAL(x.answer(leader, close_session(p, client_id{7}, 2)).reason, "");
   x.lose<>();
   CAF_CHECK(x.await(answer).code == status::replication_failed);
-  auto again = x.get<propose_result>(asker, once);
+  auto again = x.answer(asker, once);
   CAF_CHECK(again.code == status::session_expired);
   CAF_CHECK_EQUAL(status_at(x, leader).counted_sessions, 1u);
   once.client = client_id{8};
   once.sequence = again.first_sequence;
-  CAF_CHECK_EQUAL(x.get<propose_result>(asker, once).reason, "");
+  CAF_CHECK_EQUAL(x.answer(asker, once).reason, "");
   CAF_CHECK_EQUAL(words_at(x, leader), "x x ");
 }

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "kommander/testing/in_process_network.hpp"
-#include "tests/cluster/journal.hpp"
 #include "tests/cluster/test.hpp"
+#include "tests/support/cluster/journal.hpp"
 
 using namespace cluster_test;
 

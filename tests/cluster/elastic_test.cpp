@@ -1,6 +1,6 @@
 // Whole nodes in virtual time, under all faults at once, while partitions are created, split, merged, removed and
 // operations cancelled at random, and clients write. One seed decides everything.
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 #include <cstdlib>
 #include <random>
@@ -39,7 +39,7 @@ class chaos {
 public:
   explicit chaos(std::uint64_t seed)
     : random_{seed * 7919},
-      x_{{.seed = seed, .partitions = 2, .adjust = [](raft_config& config) {
+      x_{{.partitions = 2, .seed = seed, .adjust = [](raft_config& config) {
             config.proposal_timeout = 1s;
             config.compact_every_operations = 40;
             config.log_tail_bytes_max = 0;
@@ -60,11 +60,11 @@ public:
       act();
       x_.run([] { return false; }, std::chrono::milliseconds{5 + draw(200)});
     }
-    x_.nodes->network->set_faults({});
-    x_.nodes->network->heal();
+    x_.network->set_faults({});
+    x_.network->heal();
     for (std::size_t i = 1; i <= 3; ++i)
-      if (!x_.nodes->is_up(i))
-        cluster::require(x_.nodes->start(i).ok(), "node " + std::to_string(i) + " starts");
+      if (!x_.is_up(i))
+        cluster::require(x_.start(i).ok(), "node " + std::to_string(i) + " starts");
     x_.end_writers();
     x_.check();
     cluster::require(flaws_.empty(), flaws_.empty() ? "" : flaws_.front());
@@ -84,18 +84,18 @@ private:
   }
 
   std::size_t any_node() {
-    auto up = x_.nodes->up();
+    auto up = x_.up();
     return up[draw(up.size())];
   }
 
   /// Sends a random operation, which is valid in most cases, and ignores the answer.
   void change(const change_partitions& what) {
-    x_.nodes->ask<change_result>(x_.nodes->node(any_node()), what);
+    x_.ask<change_result>(x_.node(any_node()), what);
   }
 
   void act() {
     auto number = 1 + draw(3);
-    auto& nodes = *x_.nodes;
+    auto& nodes = x_;
     switch (draw(14)) {
       case 0: nodes.network->isolate(node_id{number}); break;
       case 1: nodes.network->cut(node_id{number}, node_id{number % 3 + 1}); break;
@@ -117,8 +117,8 @@ private:
 
   void restart() {
     for (std::size_t i = 1; i <= 3; ++i)
-      if (!x_.nodes->is_up(i)) {
-        cluster::require(x_.nodes->start(i).ok(), "node " + std::to_string(i) + " starts");
+      if (!x_.is_up(i)) {
+        cluster::require(x_.start(i).ok(), "node " + std::to_string(i) + " starts");
         x_.watch_maps_of(i);
       }
   }

@@ -15,10 +15,6 @@ cluster_options with(std::uint64_t seed, bool rocksdb = false) {
   return x;
 }
 
-std::size_t another(std::size_t node) {
-  return node == 1 ? 2 : 1;
-}
-
 bool is_unknown(status x) {
   return outcome(x) == proposal_outcome::unknown;
 }

@@ -2,7 +2,7 @@
 #define CAF_SUITE cluster_forwarding
 
 #include "kommander/testing/memory_wal_faults.hpp"
-#include "tests/cluster/word_list.hpp"
+#include "tests/support/cluster/word_list.hpp"
 
 #include <map>
 
@@ -17,7 +17,7 @@ namespace {
 constexpr auto p = word_cluster::p;
 
 std::string words_of(word_cluster& x, std::size_t number, const std::string& key) {
-  auto answer = x.get<query_result>(number, query{p, bytes::copy(key)});
+  auto answer = x.answer(number, query{p, bytes::copy(key)});
   CAF_REQUIRE_EQUAL(answer.reason, "");
   return std::string{answer.answer.view()};
 }
@@ -46,19 +46,19 @@ bool fails_with(const result<Answer>& answer, status code, const std::string& wo
 CAF_TEST(each node takes each request of an application) {
   word_cluster x;
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto one = x.get<propose_result>(i, propose{p, "a", std::to_string(i)});
+    auto one = x.answer(i, propose{p, "a", std::to_string(i)});
     CAF_CHECK_EQUAL(one.reason, "");
     CAF_CHECK(one.index && one.ticket.time != 0);
-    auto many = x.get<propose_batch_result>(i, propose_batch{p, {{"b", bytes{"x"}}, {"b", bytes{"y"}}}});
+    auto many = x.answer(i, propose_batch{p, {{"b", bytes{"x"}}, {"b", bytes{"y"}}}});
     CAF_REQUIRE_EQUAL(many.results.size(), 2u);
     CAF_CHECK(many.results[0].code == status::success && many.results[1].index > many.results[0].index);
     propose manual{p, "c", "z"};
     manual.auto_commit = false;
-    auto open = x.get<propose_result>(i, manual);
-    CAF_CHECK(x.get<propose_result>(i % 3 + 1, commit_proposal{p, open.ticket}).code == status::success);
-    auto other = x.get<propose_result>(i, manual);
-    CAF_CHECK(x.get<propose_result>(i % 3 + 1, rollback_proposal{p, other.ticket}).code == status::success);
-    CAF_CHECK(x.get<propose_result>(i, checkpoint{p}).code == status::success);
+    auto open = x.answer(i, manual);
+    CAF_CHECK(x.answer(i % 3 + 1, commit_proposal{p, open.ticket}).code == status::success);
+    auto other = x.answer(i, manual);
+    CAF_CHECK(x.answer(i % 3 + 1, rollback_proposal{p, other.ticket}).code == status::success);
+    CAF_CHECK(x.answer(i, checkpoint{p}).code == status::success);
   }
   CAF_CHECK_EQUAL(words_of(x, 1, "a"), "1 2 3 ");
   CAF_CHECK_EQUAL(words_of(x, 2, "b"), "x y x y x y ");
@@ -69,7 +69,7 @@ CAF_TEST(each node takes each request of an application) {
 CAF_TEST(the answer names the leader) {
   word_cluster x;
   auto leads = x.leader_of(p);
-  auto answer = x.get<propose_result>(x.follower(), propose{p, "a", "x"});
+  auto answer = x.answer(x.follower(), propose{p, "a", "x"});
   CAF_CHECK_EQUAL(answer.leader.name, "n" + std::to_string(leads));
   CAF_CHECK_EQUAL(answer.leader.address.port, 7000 + leads);
 }
@@ -78,18 +78,18 @@ CAF_TEST(without forwarding only the leader answers) {
   word_cluster x;
   propose here{p, "a", "x"};
   here.forward = false;
-  CAF_CHECK(x.get<propose_result>(x.follower(), here).code == status::node_is_not_leader);
-  CAF_CHECK(x.get<propose_result>(x.leader_of(p), here).code == status::success);
+  CAF_CHECK(x.answer(x.follower(), here).code == status::node_is_not_leader);
+  CAF_CHECK(x.answer(x.leader_of(p), here).code == status::success);
   query question{p, bytes{"a"}};
   question.forward = false;
-  CAF_CHECK(x.get<query_result>(x.follower(), question).code == status::node_is_not_leader);
+  CAF_CHECK(x.answer(x.follower(), question).code == status::node_is_not_leader);
 }
 
 CAF_TEST(a request waits for the next leader) {
   word_cluster x;
   auto follower = x.follower();
   x.crash(x.leader_of(p));
-  CAF_CHECK_EQUAL(x.get<propose_result>(follower, propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(follower, propose{p, "a", "x"}).reason, "");
   CAF_CHECK_EQUAL(words_of(x, follower, "a"), "x ");
 }
 
@@ -121,7 +121,7 @@ CAF_TEST(a request at a node without a replica reaches the next leader soon) {
     auto victim = x.leader_of(p);
     std::vector<std::size_t> outside;
     for (auto i : x.up())
-      if (x.get<propose_result>(i, propose{p, "a", "."}).reason.empty()
+      if (x.answer(i, propose{p, "a", "."}).reason.empty()
           && x.await(x.ask<leader_result>(x.node(i), get_leader{p})).code == status::not_hosted)
         outside.push_back(i);
     CAF_REQUIRE_EQUAL(outside.size(), 2u);
@@ -145,7 +145,7 @@ CAF_TEST(a node without a replica finds the successor of a frozen leader that is
   word_cluster x{{.nodes = 5, .adjust = three_replicas}};
   node_id frozen{x.leader_of(p)};
   for (auto i : x.up())
-    CAF_REQUIRE_EQUAL(x.get<propose_result>(i, propose{p, "a", "."}).reason, "");
+    CAF_REQUIRE_EQUAL(x.answer(i, propose{p, "a", "."}).reason, "");
   x.network->lose([=](const raft_message& message) { return message.from == frozen || message.to == frozen; });
   auto begun = x.now();
   std::vector<testing::pending_ptr<propose_result>> written;
@@ -226,7 +226,7 @@ CAF_TEST(a request ends after its own time) {
 CAF_TEST(an unknown partition is refused at once with the partitions that exist) {
   word_cluster x;
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto answer = x.get<propose_result>(i, propose{partition_id{77}, "a", "x"});
+    auto answer = x.answer(i, propose{partition_id{77}, "a", "x"});
     CAF_CHECK(answer.code == status::unknown_partition);
     CAF_CHECK_EQUAL(answer.reason, "there is no partition 77; this cluster has partitions 0 to 1");
   }
@@ -294,7 +294,7 @@ CAF_TEST(a negative timeout and the status of an unknown partition are errors) {
   propose impatient{p, "a", "x"};
   impatient.timeout = -1ms;
   for (std::size_t i = 1; i <= 3; ++i)
-    CAF_CHECK(x.get<propose_result>(i, impatient).code == status::invalid_argument);
+    CAF_CHECK(x.answer(i, impatient).code == status::invalid_argument);
   auto unknown = x.call(1, get_partition_status{partition_id{99}});
   CAF_REQUIRE(!unknown.ok());
   CAF_CHECK(unknown.error().code == status::unknown_partition);
@@ -315,16 +315,16 @@ CAF_TEST(a node with a failed replica passes queries on) {
 CAF_TEST(the reason of a refusal reaches each attempt and each kind of proposal) {
   word_cluster x;
   const std::string reason = "the word is forbidden";
-  CAF_CHECK_EQUAL(x.get<propose_result>(1, propose{p, "a", {bytes{"forbidden"}, bytes{"x"}}}).reason, reason);
+  CAF_CHECK_EQUAL(x.answer(1, propose{p, "a", {bytes{"forbidden"}, bytes{"x"}}}).reason, reason);
   auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false})->ticket;
   propose once{.partition = p, .payloads = "forbidden", .client = client_id{7}, .sequence = 1};
   for (auto attempt = 0; attempt < 3; ++attempt) {
     if (attempt == 2)
       x.crash(x.leader_of(p));
-    CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), once).reason, reason);
-    CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), commit_proposal{p, ticket}).reason, reason);
+    CAF_CHECK_EQUAL(x.answer(x.follower(), once).reason, reason);
+    CAF_CHECK_EQUAL(x.answer(x.follower(), commit_proposal{p, ticket}).reason, reason);
   }
-  CAF_CHECK_EQUAL(x.get<propose_result>(x.follower(), propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(x.follower(), propose{p, "a", "x"}).reason, "");
 }
 
 // -- requests with only a key -----------------------------------------------------------------------------------------
@@ -353,7 +353,7 @@ CAF_TEST(the leader charges a proposal with a key only once) {
   x.lose<append_request>();
   auto open = x.ask<propose_result>(x.node(leads), word_for("a", "x"));
   x.scheduler.settle();
-  CAF_CHECK_EQUAL(x.get<node_status>(leads, get_status{}).queued_entries, 1u);
+  CAF_CHECK_EQUAL(x.answer(leads, get_status{}).queued_entries, 1u);
   x.lose<>();
   CAF_CHECK_EQUAL(x.await(open).reason, "");
 }
@@ -443,7 +443,7 @@ CAF_TEST(a transfer through a follower succeeds directly after another one) {
   word_cluster x;
   x.network->set_faults({.delay_max = 10ms});
   for (std::size_t i = 0; i < 20; ++i)
-    CAF_CHECK_EQUAL(x.get<operation_result>(i % 3 + 1, transfer_leadership{p, node_id{i % 3 + 1}}).reason, "");
+    CAF_CHECK_EQUAL(x.answer(i % 3 + 1, transfer_leadership{p, node_id{i % 3 + 1}}).reason, "");
 }
 
 CAF_TEST(each node tells by name when it last heard each peer) {
@@ -470,7 +470,7 @@ CAF_TEST(long reasons do not turn an applied batch into a refused one) {
   propose_batch batch{p, {{"a", bytes{"good"}}}};
   batch.entries.resize(6000, {"a", bytes{"forbidden" + std::string(1100, '!')}});
   for (auto number : {x.leader_of(p), x.follower()}) {
-    auto results = x.get<propose_batch_result>(number, batch).results;
+    auto results = x.answer(number, batch).results;
     CAF_CHECK(results.front().code == status::success && results.front().reason.empty());
     CAF_CHECK(results.back().code == status::success && results.back().reason.starts_with("the word is forbidden"));
     CAF_CHECK_LESS_OR_EQUAL(results.back().reason.size(), 1024u);
@@ -547,7 +547,7 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   propose_batch batch{p, {}};
   for (const auto* word : {"one", "forbidden", "poison", "two", "three"})
     batch.entries.push_back({"a", bytes{word}});
-  auto results = x.get<propose_batch_result>(leader, batch).results;
+  auto results = x.answer(leader, batch).results;
   CAF_CHECK_EQUAL(results[0].reason, "");
   CAF_CHECK_EQUAL(results[1].reason, "the word is forbidden");
   auto named = "thrown at entry " + to_string(results[2].index) + " (type \"a\")";
@@ -556,7 +556,7 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   for (auto number : x.up())
     x.wait_until(
       [&] {
-        return x.get<query_result>(number, query{p, bytes{"a"}, read_policy::local}).answer.view() == "one two three ";
+        return x.answer(number, query{p, bytes{"a"}, read_policy::local}).answer.view() == "one two three ";
       },
       "each replica has the other entries");
 }
@@ -567,18 +567,17 @@ CAF_TEST(a proposal that throws is no success and its repetition names the remov
   propose request{p, "a", "poison"};
   request.client = client_id{7};
   request.sequence = 1;
-  auto first = x.get<propose_result>(follower, request);
+  auto first = x.answer(follower, request);
   CAF_CHECK_EQUAL(first.code, status::pending);
   x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");
   x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
-  CAF_CHECK_EQUAL(x.get<propose_result>(follower, request).reason,
+  CAF_CHECK_EQUAL(x.answer(follower, request).reason,
                   "entry " + to_string(first.index) + " is removed: the state machine has thrown");
 }
 
 CAF_TEST(each rollback removes one of two entries with the same ticket) {
   word_cluster x{{.nodes = 1}};
-  auto ticket =
-    x.get<propose_result>(1, propose{p, "a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}}}).ticket;
+  auto ticket = x.answer(1, propose{p, "a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}}}).ticket;
   for (auto i = 0; i < 2; ++i) {
     x.wait_until([&] { return !x.call(1, get_partition_status{p})->failure.empty(); }, "the state machine stops");
     CAF_CHECK(x.call(1, rollback_proposal{p, ticket}));

@@ -1,7 +1,7 @@
 /// Disks that have only their reserve left, and disks without any space.
 #define CAF_SUITE cluster_full_disk
 
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 #include <caf/test/unit_test.hpp>
 

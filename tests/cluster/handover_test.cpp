@@ -31,10 +31,6 @@ void write_to_all(virtual_cluster& cluster, const std::string& what) {
     cluster.propose_surely(partition_id{id}, what);
 }
 
-std::size_t another(std::size_t number) {
-  return number == 1 ? 2 : 1;
-}
-
 /// Returns the answers of node `number` to all requests for the leader of `p`.
 std::vector<status> answers_of(virtual_cluster& cluster, std::size_t number) {
   auto node = cluster.node(number);

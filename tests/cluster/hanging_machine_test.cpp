@@ -16,10 +16,6 @@ struct gated_cluster : virtual_cluster {
     // nop
   }
 
-  partition_status status_of(std::size_t node, partition_id partition = p) {
-    return await(ask<node_status>(this->node(node), get_status{{partition}})).partitions.at(0);
-  }
-
   status hand_to(std::size_t to) {
     return await(ask<operation_result>(node(leader_of(p)), transfer_leadership{p, node_id{to}})).code;
   }
@@ -44,10 +40,6 @@ private:
     return options;
   }
 };
-
-std::size_t another(std::size_t node) {
-  return node == 1 ? 2 : 1;
-}
 
 bool has(const event_log& events, const std::string& text) {
   return std::ranges::any_of(*events, [&](const std::string& x) { return x.find(text) != std::string::npos; });

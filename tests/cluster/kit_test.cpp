@@ -6,6 +6,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "kommander/state_machine.hpp"
+#include "tests/support/text.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -50,9 +51,7 @@ struct started_cluster : testing::cluster {
   }
 };
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+using kommander::test::contains;
 
 } // namespace
 

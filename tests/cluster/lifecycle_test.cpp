@@ -2,7 +2,7 @@
 #include <spdlog/spdlog.h>
 
 #include "actors/common/log.hpp"
-#include "tests/cluster/faulty_wal.hpp"
+#include "tests/support/cluster/faulty_wal.hpp"
 
 #define CAF_SUITE cluster_lifecycle
 #include <caf/test/unit_test.hpp>
@@ -97,7 +97,7 @@ CAF_TEST(members that contradict each other are refused) {
 
 CAF_TEST(the first start of a cluster logs no warning) {
   auto lines = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(1000);
-  auto log = component_logger("partition");
+  auto log = spdlog::get(component_logger("partition")->name());
   log->sinks().push_back(lines);
   {
     cluster_options options;

@@ -1,4 +1,4 @@
-#include "tests/cluster/faulty_wal.hpp"
+#include "tests/support/cluster/faulty_wal.hpp"
 
 #define CAF_SUITE cluster_machine
 #include <caf/test/unit_test.hpp>

@@ -2,7 +2,7 @@
 #define CAF_SUITE cluster_maintenance
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/member_steps.hpp"
+#include "tests/support/cluster/member_steps.hpp"
 
 using namespace cluster_test;
 using namespace kommander;
@@ -26,14 +26,10 @@ void balance_soon(raft_config& config) {
 
 /// Returns the number of partitions that node `number` leads, with partition 0.
 std::size_t led_by(keyed_cluster& x, std::size_t number) {
-  auto status = x.nodes->call(number, get_status{});
+  auto status = x.call(number, get_status{});
   return static_cast<std::size_t>(std::ranges::count(status.ok() ? status->partitions : std::vector<partition_status>{},
                                                      raft_role::leader,
                                                      [](const auto& partition) { return partition.role; }));
-}
-
-std::size_t another(std::size_t number) {
-  return number % 3 + 1;
 }
 
 } // namespace
@@ -41,41 +37,41 @@ std::size_t another(std::size_t number) {
 CAF_TEST(a node in maintenance gives all leaderships away without an election and takes none) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .partitions = partitions, .adjust = elect_late}};
+    keyed_cluster x{{.partitions = partitions, .seed = seed, .adjust = elect_late}};
     x.begin_writer("a");
     x.begin_writer("b");
     CAF_REQUIRE(writes_on(x, 30));
-    auto node = x.nodes->leader_of(partition_id{0});
-    for (auto asked : {another(node), node}) { // the second request changes nothing
+    auto node = x.leader_of(partition_id{0});
+    for (auto asked : {next_node(node), node}) { // the second request changes nothing
       auto begun = change_of(x, asked, begin_maintenance(node_id{node}));
       CAF_CHECK_EQUAL(begun.reason, "");
       CAF_CHECK_EQUAL(begun.code, status::success);
       CAF_CHECK_EQUAL(led_by(x, node), 0u);
     }
     CAF_CHECK(x.roster().find(node_id{node})->role == member_role::voter);
-    CAF_CHECK(x.nodes->call(node, get_status{})->maintenance);
-    auto refused = x.nodes->call(another(node), transfer_leadership{partition_id{1}, node_id{node}});
+    CAF_CHECK(x.call(node, get_status{})->maintenance);
+    auto refused = x.call(next_node(node), transfer_leadership{partition_id{1}, node_id{node}});
     CAF_REQUIRE(!refused.ok());
     CAF_CHECK_NOT_EQUAL(refused.error().message.find("in maintenance"), std::string::npos);
     CAF_CHECK(writes_on(x, 30));
     CAF_CHECK_EQUAL(led_by(x, node), 0u);
-    CAF_CHECK(x.nodes->stop(node).code == status::success);
+    CAF_CHECK(x.stop(node).code == status::success);
     CAF_CHECK(writes_on(x, 30));
-    CAF_REQUIRE(x.nodes->start(node).ok());
+    CAF_REQUIRE(x.start(node).ok());
     x.end_writers();
     x.check(); // it has stored and applied everything
   }
 }
 
 CAF_TEST(all nodes remember a maintenance after a restart) {
-  keyed_cluster x{{.seed = 4, .partitions = partitions}};
+  keyed_cluster x{{.partitions = partitions, .seed = 4}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 10));
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node_id{2})).code, status::success);
   for (std::size_t number : {1, 2, 3})
-    x.nodes->crash(number);
+    x.crash(number);
   for (std::size_t number : {2, 1, 3})
-    CAF_REQUIRE(x.nodes->start(number).ok());
+    CAF_REQUIRE(x.start(number).ok());
   CAF_CHECK(writes_on(x, 20));
   CAF_CHECK(x.roster().find(node_id{2})->maintenance);
   CAF_CHECK(x.run([&] { return led_by(x, 2) == 0; }, 60s));
@@ -87,7 +83,7 @@ CAF_TEST(all nodes remember a maintenance after a restart) {
 }
 
 CAF_TEST(one voter stays outside maintenance) {
-  keyed_cluster x{{.seed = 5, .partitions = 1}};
+  keyed_cluster x{{.partitions = 1, .seed = 5}};
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node_id{1})).code, status::success);
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node_id{2})).code, status::success);
   auto refused = change_of(x, 1, begin_maintenance(node_id{3}));
@@ -99,14 +95,14 @@ CAF_TEST(one voter stays outside maintenance) {
 CAF_TEST(nodes in maintenance lead if all others are gone and hand over when one returns) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .partitions = partitions}};
+    keyed_cluster x{{.partitions = partitions, .seed = seed}};
     x.begin_writer("a");
     CAF_REQUIRE(writes_on(x, 10));
     for (std::uint64_t id : {1, 2})
       CAF_REQUIRE_EQUAL(change_of(x, 3, begin_maintenance(node_id{id})).code, status::success);
-    x.nodes->crash(3);
+    x.crash(3);
     CAF_CHECK(writes_on(x, 20));
-    CAF_REQUIRE(x.nodes->start(3).ok());
+    CAF_REQUIRE(x.start(3).ok());
     CAF_CHECK(x.run([&] { return led_by(x, 3) == partitions + 1; }, 60s));
     CAF_CHECK(writes_on(x, 20));
     x.end_writers();
@@ -119,16 +115,16 @@ CAF_TEST(a dead node can begin maintenance and is not evicted) {
     config.dead_member_eviction_grace = 5s;
     config.eviction_voters_min = 2;
   };
-  keyed_cluster x{{.seed = 6, .partitions = 1, .adjust = evicts}};
+  keyed_cluster x{{.partitions = 1, .seed = 6, .adjust = evicts}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 10));
-  x.nodes->crash(2);
+  x.crash(2);
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node_id{2})).code, status::success);
   x.end_writers(); // each write is a session, and a partition holds a limited number of them
   x.run([] { return false; }, 60s);
   CAF_CHECK(x.roster().find(node_id{2}) != nullptr);
   CAF_CHECK(x.roster().find(node_id{2})->role == member_role::voter);
-  CAF_REQUIRE(x.nodes->start(2).ok());
+  CAF_REQUIRE(x.start(2).ok());
   x.begin_writer("b");
   CAF_CHECK(writes_on(x, 10));
   x.end_writers();
@@ -136,14 +132,13 @@ CAF_TEST(a dead node can begin maintenance and is not evicted) {
 }
 
 CAF_TEST(the preferred node leads and gets its leaders back after its maintenance) {
-  keyed_cluster x{{.seed = 7, .partitions = partitions, .adjust = balance_soon}};
+  keyed_cluster x{{.partitions = partitions, .seed = 7, .adjust = balance_soon}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 10));
   CAF_CHECK_EQUAL(x.change(prefer_leader(node_id{2})).code, status::success);
   CAF_CHECK_EQUAL(x.change(prefer_leader(node_id{3}, partition_id{1})).code, status::success);
   auto is_preferred = [&] {
-    return x.nodes->leader_of(partition_id{1}) == 3 && x.nodes->leader_of(partition_id{2}) == 2
-           && x.nodes->leader_of(partition_id{3}) == 2;
+    return x.leader_of(partition_id{1}) == 3 && x.leader_of(partition_id{2}) == 2 && x.leader_of(partition_id{3}) == 2;
   };
   CAF_CHECK(x.run(is_preferred, 120s));
   CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node_id{2})).code, status::success);
@@ -160,10 +155,10 @@ CAF_TEST(the preferred node leads and gets its leaders back after its maintenanc
 }
 
 CAF_TEST(a transfer without a target is refused if all other voters are in maintenance) {
-  keyed_cluster x{{.seed = 5, .partitions = partitions}};
+  keyed_cluster x{{.partitions = partitions, .seed = 5}};
   for (auto node : {node_id{2}, node_id{3}})
     CAF_CHECK_EQUAL(change_of(x, 1, begin_maintenance(node)).code, status::success);
-  auto refused = x.nodes->call(1, transfer_leadership{partition_id{1}, {}});
+  auto refused = x.call(1, transfer_leadership{partition_id{1}, {}});
   CAF_REQUIRE(!refused.ok());
   CAF_CHECK_EQUAL(refused.error().code, status::insufficient_voters);
 }

@@ -2,7 +2,7 @@
 #define CAF_SUITE cluster_members
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/member_steps.hpp"
+#include "tests/support/cluster/member_steps.hpp"
 
 using namespace cluster_test;
 using namespace kommander;
@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 CAF_TEST(a node that joins under writes becomes a voter that holds everything) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .partitions = 3}};
+    keyed_cluster x{{.partitions = 3, .seed = seed}};
     x.begin_writer("a");
     x.begin_writer("b");
     CAF_REQUIRE(writes_on(x, 50));
@@ -25,14 +25,14 @@ CAF_TEST(a node that joins under writes becomes a voter that holds everything) {
 }
 
 CAF_TEST(a new voter counts for majorities after an old one is gone) {
-  keyed_cluster x{{.seed = 5, .nodes = 1, .partitions = 2}};
+  keyed_cluster x{{.nodes = 1, .partitions = 2, .seed = 5}};
   x.begin_writer("a");
   auto second = grow(x);
   auto third = grow(x);
   CAF_CHECK(x.wait_for_voters({1, second, third}));
-  x.nodes->crash(1);
+  x.crash(1);
   CAF_CHECK(writes_on(x, 50));
-  CAF_REQUIRE(x.nodes->start(1).ok());
+  CAF_REQUIRE(x.start(1).ok());
   CAF_CHECK(x.wait_for_voters({1, second, third}));
   x.end_writers();
   x.check();
@@ -41,10 +41,10 @@ CAF_TEST(a new voter counts for majorities after an old one is gone) {
 CAF_TEST(a node that leaves transfers its leaderships and leaves all groups) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .nodes = 4, .partitions = 3}};
+    keyed_cluster x{{.nodes = 4, .partitions = 3, .seed = seed}};
     x.begin_writer("a");
     CAF_REQUIRE(writes_on(x, 20));
-    auto leaves = x.nodes->leader_of(partition_id{0});
+    auto leaves = x.leader_of(partition_id{0});
     auto left = change_of(x, leaves, leave_cluster());
     CAF_CHECK_EQUAL(left.reason, "");
     CAF_CHECK(left.code == status::success);
@@ -53,9 +53,9 @@ CAF_TEST(a node that leaves transfers its leaderships and leaves all groups) {
       if (i != leaves)
         others.push_back(i);
     CAF_CHECK(x.wait_for_voters(others));
-    CAF_CHECK(x.nodes->stop(leaves).code == status::success);
+    CAF_CHECK(x.stop(leaves).code == status::success);
     CAF_CHECK(writes_on(x, 20));
-    auto again = x.nodes->start(leaves);
+    auto again = x.start(leaves);
     CAF_REQUIRE(!again.ok());
     CAF_CHECK_NOT_EQUAL(again.error().message.find("has left its cluster"), std::string::npos);
     x.end_writers();
@@ -66,7 +66,7 @@ CAF_TEST(a node that leaves transfers its leaderships and leaves all groups) {
 CAF_TEST(a node that has left refuses changes of members at once) {
   keyed_cluster x{{.seed = 1}};
   CAF_REQUIRE_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
-  auto begun = x.nodes->now();
+  auto begun = x.now();
   for (const auto& change : {remove_member(node_id{2}), begin_maintenance(node_id{2})}) {
     auto refused = change_of(x, 3, change);
     CAF_CHECK_EQUAL(refused.code, status::errored);
@@ -74,24 +74,24 @@ CAF_TEST(a node that has left refuses changes of members at once) {
   }
   CAF_CHECK_EQUAL(join_of(x, 3).code, status::errored);
   CAF_CHECK_EQUAL(change_of(x, 3, leave_cluster()).code, status::success);
-  CAF_CHECK(x.nodes->now() - begun < 1s); // virtual time
-  x.nodes->scheduler.run_for(5s);
+  CAF_CHECK(x.now() - begun < 1s); // virtual time
+  x.scheduler.run_for(5s);
   CAF_REQUIRE(x.wait_for_voters({1, 2}));
   CAF_CHECK(!x.roster().find(node_id{2})->maintenance);
 }
 
 CAF_TEST(the last voter cannot leave and keeps its acknowledged entries) {
-  keyed_cluster x{{.seed = 1, .nodes = 1}};
+  keyed_cluster x{{.nodes = 1, .seed = 1}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 5));
-  auto first = x.nodes->ask<membership_result>(x.nodes->node(1), leave_cluster());
-  auto second = x.nodes->ask<membership_result>(x.nodes->node(1), leave_cluster());
+  auto first = x.ask<membership_result>(x.node(1), leave_cluster());
+  auto second = x.ask<membership_result>(x.node(1), leave_cluster());
   CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{1})).code, status::insufficient_voters);
-  CAF_CHECK_EQUAL(x.nodes->await(first).code, status::insufficient_voters);
-  CAF_CHECK_EQUAL(x.nodes->await(second).code, status::insufficient_voters);
+  CAF_CHECK_EQUAL(x.await(first).code, status::insufficient_voters);
+  CAF_CHECK_EQUAL(x.await(second).code, status::insufficient_voters);
   CAF_CHECK(writes_on(x, 5));
-  x.nodes->crash(1);
-  CAF_REQUIRE(x.nodes->start(1).ok());
+  x.crash(1);
+  CAF_REQUIRE(x.start(1).ok());
   CAF_CHECK(writes_on(x, 5));
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::insufficient_voters);
   x.end_writers();
@@ -102,25 +102,25 @@ CAF_TEST(the last voter of a cluster that has shrunk does not wait for former me
   keyed_cluster x{{.seed = 1}};
   for (std::size_t number : {3, 2}) {
     CAF_REQUIRE_EQUAL(change_of(x, number, leave_cluster()).code, status::success);
-    x.nodes->crash(number);
+    x.crash(number);
   }
   CAF_REQUIRE(x.wait_for_voters({1}));
-  x.nodes->crash(1); // the start makes links to all first members
-  CAF_REQUIRE(x.nodes->start(1).ok());
-  x.nodes->propose_surely(partition_id{0}, "t", "it leads");
+  x.crash(1); // the start makes links to all first members
+  CAF_REQUIRE(x.start(1).ok());
+  x.propose_surely(partition_id{0}, "t", "it leads");
   for (auto i = 0; i < 3; ++i)
     CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(1s)).code, status::insufficient_voters);
 }
 
 CAF_TEST(a learner does not replace the last voter) {
-  keyed_cluster x{{.seed = 2, .nodes = 1}};
+  keyed_cluster x{{.nodes = 1, .seed = 2}};
   auto number = x.add_node();
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   CAF_REQUIRE(x.run([&] { return x.roster().find(node_id{number}) != nullptr; }, 60s));
-  x.nodes->crash(number);
+  x.crash(number);
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::insufficient_voters);
   CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{1})).code, status::insufficient_voters);
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   CAF_CHECK(join_of(x, number).code == status::success);
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::success);
   CAF_CHECK(x.wait_for_voters({number}));
@@ -128,14 +128,14 @@ CAF_TEST(a learner does not replace the last voter) {
 }
 
 CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
-  keyed_cluster x{{.seed = 3, .nodes = 2}};
+  keyed_cluster x{{.nodes = 2, .seed = 3}};
   CAF_REQUIRE(x.wait_for_voters({1, 2}));
-  x.nodes->crash(2);
+  x.crash(2);
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::insufficient_voters);
   CAF_CHECK_EQUAL(change_of(x, 1, remove_member(node_id{2}, 5s)).code, status::insufficient_voters);
-  x.nodes->crash(1);
-  CAF_REQUIRE(x.nodes->start(1).ok());
-  CAF_REQUIRE(x.nodes->start(2).ok());
+  x.crash(1);
+  CAF_REQUIRE(x.start(1).ok());
+  CAF_REQUIRE(x.start(2).ok());
   x.begin_writer("a");
   CAF_CHECK(writes_on(x, 20));
   x.end_writers();
@@ -144,46 +144,46 @@ CAF_TEST(a leave that dead nodes block ends in time and changes nothing) {
 CAF_TEST(a leave that has begun and does not end in time is withdrawn) {
   keyed_cluster x{{.seed = 3}};
   CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
-  x.nodes->lose<append_request>(); // the voters answer, but nothing is committed
+  x.lose<append_request>(); // the voters answer, but nothing is committed
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster(5s)).code, status::proposal_timeout);
-  x.nodes->lose<>();
-  x.nodes->scheduler.run_for(30s);
+  x.lose<>();
+  x.scheduler.run_for(30s);
   CAF_CHECK(x.wait_for_voters({1, 2, 3}));
   CAF_CHECK_EQUAL(change_of(x, 1, leave_cluster()).code, status::success);
 }
 
 CAF_TEST(a leave goes on while any of its requests waits) {
-  keyed_cluster x{{.seed = 4, .nodes = 3}};
+  keyed_cluster x{{.nodes = 3, .seed = 4}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 5));
-  auto hasty = x.nodes->ask<membership_result>(x.nodes->node(2), leave_cluster(1ms));
-  auto patient = x.nodes->ask<membership_result>(x.nodes->node(2), leave_cluster());
-  CAF_CHECK_EQUAL(x.nodes->await(hasty).code, status::proposal_timeout);
+  auto hasty = x.ask<membership_result>(x.node(2), leave_cluster(1ms));
+  auto patient = x.ask<membership_result>(x.node(2), leave_cluster());
+  CAF_CHECK_EQUAL(x.await(hasty).code, status::proposal_timeout);
   CAF_CHECK(x.run([&] { return patient->done(); }, 60s));
-  CAF_CHECK_EQUAL(x.nodes->await(patient).code, status::success);
+  CAF_CHECK_EQUAL(x.await(patient).code, status::success);
   CAF_CHECK_EQUAL(change_of(x, 2, leave_cluster()).code, status::success);
   CAF_CHECK(x.wait_for_voters({1, 3}));
-  CAF_CHECK(x.nodes->stop(2).code == status::success);
-  auto interrupted = x.nodes->ask<membership_result>(x.nodes->node(3), leave_cluster());
-  CAF_CHECK(x.nodes->stop(3).code == status::success);
+  CAF_CHECK(x.stop(2).code == status::success);
+  auto interrupted = x.ask<membership_result>(x.node(3), leave_cluster());
+  CAF_CHECK(x.stop(3).code == status::success);
   CAF_CHECK(interrupted->done());
-  CAF_REQUIRE(x.nodes->start(3).ok());
+  CAF_REQUIRE(x.start(3).ok());
   CAF_CHECK(join_of(x, 3).code == status::success);
   x.end_writers();
   x.check();
 }
 
 CAF_TEST(a dead node is removed and joins again after its return ) {
-  keyed_cluster x{{.seed = 7, .partitions = 2}};
+  keyed_cluster x{{.partitions = 2, .seed = 7}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 20));
-  x.nodes->crash(3);
+  x.crash(3);
   auto removed = change_of(x, 1, remove_member(node_id{3}));
   CAF_CHECK_EQUAL(removed.reason, "");
   CAF_CHECK(removed.code == status::success);
   CAF_CHECK(x.wait_for_voters({1, 2}));
   CAF_CHECK(writes_on(x, 20));
-  CAF_REQUIRE(x.nodes->start(3).ok());
+  CAF_REQUIRE(x.start(3).ok());
   CAF_CHECK(x.wait_for_voters({1, 2, 3}));
   CAF_CHECK(writes_on(x, 20));
   x.end_writers();
@@ -212,7 +212,7 @@ CAF_TEST(a change of an older roster and of an unknown node is refused) {
 }
 
 CAF_TEST(partitions that are created later have the members of their time) {
-  keyed_cluster x{{.seed = 9, .nodes = 1}};
+  keyed_cluster x{{.nodes = 1, .seed = 9}};
   grow(x);
   grow(x);
   CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
@@ -222,19 +222,19 @@ CAF_TEST(partitions that are created later have the members of their time) {
   CAF_REQUIRE(map.find(partition_id{7}) != nullptr);
   CAF_CHECK_EQUAL(map.find(partition_id{7})->initial_voters.size(), 3u);
   CAF_CHECK(x.wait_for_voters({1, 2, 3}));
-  x.nodes->crash(1);
-  x.nodes->leader_of(partition_id{7});
+  x.crash(1);
+  x.leader_of(partition_id{7});
 }
 
 CAF_TEST(a node that crashes while it joins continues after its restart) {
-  keyed_cluster x{{.seed = 10, .partitions = 2}};
+  keyed_cluster x{{.partitions = 2, .seed = 10}};
   x.begin_writer("a");
   auto number = x.add_node();
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   CAF_REQUIRE(x.run([&] { return x.roster().find(node_id{number}) != nullptr; }, 60s));
-  x.nodes->crash(number);
+  x.crash(number);
   CAF_CHECK(writes_on(x, 20)); // a learner that is down blocks nothing
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   CAF_CHECK(join_of(x, number).code == status::success);
   CAF_CHECK(x.wait_for_voters({1, 2, 3, number}));
   x.end_writers();
@@ -244,11 +244,11 @@ CAF_TEST(a node that crashes while it joins continues after its restart) {
 CAF_TEST(no leave begins that needs a member which has crashed unnoticed) {
   keyed_cluster x{{.seed = 10}};
   CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
-  x.nodes->crash(3);
-  auto first = x.nodes->ask<membership_result>(x.nodes->node(1), leave_cluster(20s));
-  auto second = x.nodes->ask<membership_result>(x.nodes->node(1), remove_member(node_id{2}, 100ms));
-  CAF_CHECK_EQUAL(x.nodes->await(first).code, status::insufficient_voters);
-  CAF_CHECK_NOT_EQUAL(x.nodes->await(second).reason.find("the leave has not begun"), std::string::npos);
+  x.crash(3);
+  auto first = x.ask<membership_result>(x.node(1), leave_cluster(20s));
+  auto second = x.ask<membership_result>(x.node(1), remove_member(node_id{2}, 100ms));
+  CAF_CHECK_EQUAL(x.await(first).code, status::insufficient_voters);
+  CAF_CHECK_NOT_EQUAL(x.await(second).reason.find("the leave has not begun"), std::string::npos);
   CAF_CHECK_EQUAL(x.roster().in_role(member_role::voter).size(), 3u);
 }
 
@@ -256,8 +256,8 @@ CAF_TEST(a member cannot leave if no majority would run without it) {
   keyed_cluster x{{.seed = 10}};
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 10));
-  x.nodes->crash(3);
-  auto knows = [&](std::size_t number) { return !x.nodes->call(number, get_membership{})->dead.empty(); };
+  x.crash(3);
+  auto knows = [&](std::size_t number) { return !x.call(number, get_membership{})->dead.empty(); };
   CAF_REQUIRE(x.run([&] { return knows(1) && knows(2); }, 60s));
   for (std::size_t asked : {1, 2}) {
     auto refused = change_of(x, asked, remove_member(node_id{2}, 5s));

@@ -1,5 +1,5 @@
 // Partitions that are created, split, merged and removed while clients write.
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 #define CAF_SUITE cluster_moves
 #include <caf/test/unit_test.hpp>
@@ -29,21 +29,20 @@ void small_parts(raft_config& x) {
 /// Waits until the status of a replica names this cause of a failure.
 void await_failure(keyed_cluster& x, std::size_t number, partition_id partition, const std::string& cause) {
   auto failure = [&] {
-    return x.nodes->await(x.nodes->ask<partition_status>(x.nodes->node(number), get_partition_status{partition}))
-      .failure;
+    return x.await(x.ask<partition_status>(x.node(number), get_partition_status{partition})).failure;
   };
-  x.nodes->wait_until([&] { return failure().find(cause) != std::string::npos; }, "the status names: " + cause);
+  x.wait_until([&] { return failure().find(cause) != std::string::npos; }, "the status names: " + cause);
 }
 
 void restart(keyed_cluster& x, std::size_t number) {
-  x.nodes->stop(number);
-  x.nodes->start_all();
+  x.stop(number);
+  x.start_all();
 }
 
 } // namespace
 
 CAF_TEST(a cluster begins with the map that its first leader wrote) {
-  keyed_cluster x{{.seed = 1, .partitions = 3, .adjust = {}}};
+  keyed_cluster x{{.partitions = 3, .seed = 1}};
   auto map = x.map();
   CAF_REQUIRE_EQUAL(map.partitions.size(), 3u);
   CAF_CHECK(map.partitions[0].range.first == 0 && map.partitions[2].range.last == key_hash_max);
@@ -56,7 +55,7 @@ CAF_TEST(a cluster begins with the map that its first leader wrote) {
 }
 
 CAF_TEST(a split moves the keys of the upper half with their words) {
-  keyed_cluster x{{.seed = 2, .partitions = 1, .adjust = small_parts}};
+  keyed_cluster x{{.partitions = 1, .seed = 2, .adjust = small_parts}};
   put_many(x, 60);
   auto ended = x.change_and_await(split_partition(p1));
   CAF_CHECK_EQUAL(ended.code, status::success);
@@ -73,7 +72,7 @@ CAF_TEST(a split moves the keys of the upper half with their words) {
 }
 
 CAF_TEST(a merge brings the keys together again and the source is gone) {
-  keyed_cluster x{{.seed = 3, .partitions = 1, .adjust = small_parts}};
+  keyed_cluster x{{.partitions = 1, .seed = 3, .adjust = small_parts}};
   put_many(x, 40);
   CAF_REQUIRE(x.change_and_await(split_partition(p1)).code == status::success);
   put_many(x, 40, "between");
@@ -84,7 +83,7 @@ CAF_TEST(a merge brings the keys together again and the source is gone) {
   CAF_CHECK((map.find(p1)->range == hash_range{}));
   put_many(x, 40, "after");
   x.check();
-  auto late = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(1), propose{p2, "put", bytes::copy("a=b")}));
+  auto late = x.await(x.ask<propose_result>(x.node(1), propose{p2, "put", bytes::copy("a=b")}));
   CAF_CHECK(outcome(late.code) == proposal_outcome::not_applied);
   // The id is not used again.
   auto again = x.change_and_await(split_partition(p1));
@@ -94,7 +93,7 @@ CAF_TEST(a merge brings the keys together again and the source is gone) {
 
 CAF_TEST(splits and merges only delay writers) {
   for (std::uint64_t seed = 10; seed < 16; ++seed) {
-    keyed_cluster x{{.seed = seed, .partitions = 1, .adjust = small_parts}};
+    keyed_cluster x{{.partitions = 1, .seed = seed, .adjust = small_parts}};
     for (auto name : {"a", "b", "c", "d"})
       x.begin_writer(name);
     x.run([] { return false; }, 100ms);
@@ -111,7 +110,7 @@ CAF_TEST(splits and merges only delay writers) {
 }
 
 CAF_TEST(a request that was applied before a split is known after it) {
-  keyed_cluster x{{.seed = 4, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 4}};
   std::string key = "z/1";
   for (std::size_t i = 0; route_key(key) <= key_hash_max / 2; ++i)
     key = "z" + std::to_string(i) + "/1";
@@ -119,14 +118,14 @@ CAF_TEST(a request that was applied before a split is known after it) {
   request.key_hash = route_key(key);
   request.client = client_id{77};
   request.sequence = 1;
-  auto first = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), request));
+  auto first = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
   CAF_REQUIRE(first.code == status::success);
   CAF_REQUIRE(x.change_and_await(split_partition(p1)).code == status::success);
-  auto at_source = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), request));
+  auto at_source = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
   CAF_CHECK_EQUAL(at_source.code, status::success);
   CAF_CHECK(at_source.ticket == first.ticket);
   request.partition = p2;
-  auto again = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p2)), request));
+  auto again = x.await(x.ask<propose_result>(x.node(x.leader_of(p2)), request));
   CAF_CHECK_EQUAL(again.code, status::success);
   CAF_CHECK(again.ticket == first.ticket);
   x.check();
@@ -134,43 +133,38 @@ CAF_TEST(a request that was applied before a split is known after it) {
 }
 
 CAF_TEST(an undecided proposal moves with its key and is decided in the new partition) {
-  keyed_cluster x{{.seed = 5, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 5}};
   propose request{p1, "put", bytes::copy("t=word")};
   request.key_hash = key_hash_max;
   request.auto_commit = false;
-  auto prepared = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), request));
+  auto prepared = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
   CAF_REQUIRE(prepared.code == status::success);
   CAF_REQUIRE(x.change_and_await(split_partition(p1)).code == status::success);
-  auto at_source = x.nodes->await(
-    x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), commit_proposal{p1, prepared.ticket}));
+  auto at_source = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), commit_proposal{p1, prepared.ticket}));
   CAF_CHECK_EQUAL(at_source.code, status::partition_moved);
-  auto at_target = x.nodes->await(
-    x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p2)), commit_proposal{p2, prepared.ticket}));
+  auto at_target = x.await(x.ask<propose_result>(x.node(x.leader_of(p2)), commit_proposal{p2, prepared.ticket}));
   CAF_CHECK_EQUAL(at_target.code, status::success);
-  CAF_CHECK_EQUAL(x.disks[x.nodes->leader_of(p2) - 1]->states[p2].keys["t"].size(), 1u);
+  CAF_CHECK_EQUAL(x.disks[x.leader_of(p2) - 1]->states[p2].keys["t"].size(), 1u);
 }
 
 CAF_TEST(requests with an old generation are refused from the first step on) {
-  keyed_cluster x{{.seed = 6, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 6}};
   propose request{p1, "put", bytes::copy("a=b")};
   request.expected_generation = generation{1};
-  CAF_CHECK(x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), request)).code
-            == status::success);
+  CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::success);
   auto begun = x.change(split_partition(p1));
   CAF_REQUIRE(begun.code == status::success);
   CAF_REQUIRE(x.wait_for_map(
     [&](const partition_map& map) { return map.find(begun.operation)->phase >= operation_phase::copying; }));
-  CAF_CHECK(x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), request)).code
-            == status::partition_moved);
+  CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::partition_moved);
   CAF_CHECK(x.await_end(begun.operation).code == status::success);
   read_barrier stale{p1, read_policy::leader};
   stale.key_hash = key_hash_max;
-  CAF_CHECK(x.nodes->await(x.nodes->ask<read_result>(x.nodes->node(x.nodes->leader_of(p1)), stale)).code
-            == status::partition_moved);
+  CAF_CHECK(x.await(x.ask<read_result>(x.node(x.leader_of(p1)), stale)).code == status::partition_moved);
 }
 
 CAF_TEST(invalid operations are refused with the reason) {
-  keyed_cluster x{{.seed = 7, .partitions = 2, .adjust = {}}};
+  keyed_cluster x{{.partitions = 2, .seed = 7}};
   auto code = [&](const change_partitions& what) {
     auto answer = x.change(what);
     CAF_CHECK(answer.code == status::success || !answer.reason.empty());
@@ -189,12 +183,12 @@ CAF_TEST(invalid operations are refused with the reason) {
 }
 
 CAF_TEST(partitions without keys are created by name and removed) {
-  keyed_cluster x{{.seed = 8, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 8}};
   auto made = x.change_and_await(create_partition(partition_id{40}));
   CAF_CHECK(made.code == status::success && made.partition == partition_id{40} && made.current == generation{1});
   auto again = x.change_and_await(create_partition(partition_id{40}));
   CAF_CHECK(again.code == status::success && again.current == generation{1});
-  x.nodes->propose_surely(partition_id{40}, "put", "queue=job");
+  x.propose_surely(partition_id{40}, "put", "queue=job");
   CAF_CHECK(x.change_and_await(remove_partition(partition_id{40})).code == status::success);
   CAF_CHECK_EQUAL(x.change(create_partition(partition_id{40})).code, status::errored);
   x.check();
@@ -208,7 +202,7 @@ CAF_TEST(partitions without keys are created by name and removed) {
 }
 
 CAF_TEST(an operation is cancelled before the point of no return and leaves nothing behind) {
-  keyed_cluster x{{.seed = 9, .partitions = 1, .adjust = small_parts}};
+  keyed_cluster x{{.partitions = 1, .seed = 9, .adjust = small_parts}};
   put_many(x, 40);
   auto begun = x.change(split_partition(p1));
   CAF_REQUIRE(begun.code == status::success);
@@ -229,22 +223,22 @@ CAF_TEST(a copy may take longer than its timeout while it advances) {
     small_parts(config);
     config.operation_timeout = 2s;
   };
-  keyed_cluster x{{.seed = 19, .partitions = 1, .adjust = adjust}};
+  keyed_cluster x{{.partitions = 1, .seed = 19, .adjust = adjust}};
   put_many(x, 400);
-  x.nodes->network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
-  auto begun = x.nodes->now();
+  x.network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
+  auto begun = x.now();
   CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
-  CAF_CHECK(x.nodes->now() - begun > 2s); // virtual time
+  CAF_CHECK(x.now() - begun > 2s); // virtual time
   x.check();
 }
 
 CAF_TEST(undecided proposals that exceed a part end the split until they are decided) {
-  keyed_cluster x{{.seed = 18, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 18}};
   propose request{p1, "put", bytes{"t=" + std::string(3 << 20, 'w')}};
   request.key_hash = key_hash_max;
   request.auto_commit = false;
   auto ask_leader = [&](const auto& what) {
-    auto answer = x.nodes->await(x.nodes->ask<propose_result>(x.nodes->node(x.nodes->leader_of(p1)), what));
+    auto answer = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), what));
     CAF_REQUIRE_EQUAL(answer.code, status::success);
     return answer.ticket;
   };
@@ -263,25 +257,25 @@ CAF_TEST(parts fit into a small proposal queue and a larger record is refused wi
     config.payload_bytes_max = 2000;
     config.proposal_queue_bytes_max = queue_bytes;
   };
-  keyed_cluster x{{.seed = 17, .partitions = 1, .adjust = small_queue}};
+  keyed_cluster x{{.partitions = 1, .seed = 17, .adjust = small_queue}};
   for (std::size_t i = 0; i < 200; ++i)
-    x.nodes->propose_surely(p1, "put", key_of(i) + "=" + std::string(40, 'w'));
+    x.propose_surely(p1, "put", key_of(i) + "=" + std::string(40, 'w'));
   CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
   auto owner = x.map().route(route_key(key_of(0)))->id;
   for (auto i = 0; i < 3; ++i)
-    x.nodes->propose_surely(owner, "put", key_of(0) + "=" + std::string(1000, 'w'));
+    x.propose_surely(owner, "put", key_of(0) + "=" + std::string(1000, 'w'));
   auto ended = x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner));
   CAF_CHECK(ended.reason.ends_with("export smaller parts, or raise proposal_queue_bytes_max"));
   queue_bytes = 20'000;
-  for (auto number : x.nodes->up())
-    x.nodes->stop(number);
-  x.nodes->start_all();
+  for (auto number : x.up())
+    x.stop(number);
+  x.start_all();
   CAF_CHECK_EQUAL(x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner)).code, status::success);
 }
 
 CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged) {
   for (auto refuse_export : {true, false}) {
-    keyed_cluster x{{.seed = 20, .partitions = 1, .adjust = small_parts}};
+    keyed_cluster x{{.partitions = 1, .seed = 20, .adjust = small_parts}};
     put_many(x, 20);
     for (auto& watch : x.watches)
       (refuse_export ? watch->refuse_export : watch->refuse_import) = true;
@@ -296,7 +290,7 @@ CAF_TEST(a state machine that refuses moved data leaves the partitions unchanged
 }
 
 CAF_TEST(a merge that fails leaves no trace in the survivor) {
-  keyed_cluster x{{.seed = 21, .partitions = 2, .adjust = small_parts}};
+  keyed_cluster x{{.partitions = 2, .seed = 21, .adjust = small_parts}};
   put_many(x, 40);
   x.check(); // all replicas have applied everything
   auto before = x.disks[0]->states[p1].keys;
@@ -313,10 +307,10 @@ CAF_TEST(a merge that fails leaves no trace in the survivor) {
 
 CAF_TEST(a refusal of moved data that comes after the timeout of its proposal still rolls the operation back) {
   for (auto merges : {false, true}) {
-    keyed_cluster x{{.seed = 23, .partitions = 2, .adjust = {}}};
+    keyed_cluster x{{.partitions = 2, .seed = 23}};
     put_many(x, 20);
     for (auto& watch : x.watches)
-      *watch = {.refuse_import = true, .import_time = 2 * x.nodes->config_of(1).proposal_timeout};
+      *watch = {.refuse_import = true, .import_time = 2 * x.config_of(1).proposal_timeout};
     auto ended = merges ? x.change_and_await(merge_partitions(p1, p2)) : x.change_and_await(split_partition(p1));
     CAF_CHECK_EQUAL(ended.code, status::errored);
     CAF_CHECK(ended.reason.find("no room") != std::string::npos);
@@ -326,14 +320,14 @@ CAF_TEST(a refusal of moved data that comes after the timeout of its proposal st
 }
 
 CAF_TEST(a follower that refuses moved data serves nothing until a restart has delivered them) {
-  keyed_cluster x{{.seed = 24, .partitions = 2, .adjust = small_parts}};
+  keyed_cluster x{{.partitions = 2, .seed = 24, .adjust = small_parts}};
   put_many(x, 40);
-  auto follower = x.nodes->leader_of(p1) % 3 + 1;
+  auto follower = x.leader_of(p1) % 3 + 1;
   x.watches[follower - 1]->refuse_import = true;
   CAF_REQUIRE_EQUAL(x.change_and_await(merge_partitions(p1, p2)).code, status::success);
   put_many(x, 40, "after");
   await_failure(x, follower, p1, "no room");
-  auto read = x.nodes->call(follower, read_barrier{p1, read_policy::local});
+  auto read = x.call(follower, read_barrier{p1, read_policy::local});
   CAF_CHECK_EQUAL(read.error().code, status::errored);
   x.watches[follower - 1]->refuse_import = false;
   restart(x, follower);
@@ -341,9 +335,9 @@ CAF_TEST(a follower that refuses moved data serves nothing until a restart has d
 }
 
 CAF_TEST(a state machine that throws when it deletes moved data stops until a restart has deleted them) {
-  keyed_cluster x{{.seed = 25, .partitions = 1, .adjust = {}}};
+  keyed_cluster x{{.partitions = 1, .seed = 25}};
   put_many(x, 20);
-  auto leader = x.nodes->leader_of(p1);
+  auto leader = x.leader_of(p1);
   x.watches[leader - 1]->throw_at_drop = true;
   CAF_REQUIRE_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
   await_failure(x, leader, p1, "(type \"drop_range\") of partition 1: cannot delete");
@@ -354,7 +348,7 @@ CAF_TEST(a state machine that throws when it deletes moved data stops until a re
 }
 
 CAF_TEST(without a divisible machine nothing is split unless the application copies by itself) {
-  keyed_cluster x{{.seed = 22, .partitions = 1, .adjust = {}, .divisible = false}};
+  keyed_cluster x{{.partitions = 1, .seed = 22}, keyed_cluster::indivisible};
   auto refused = x.change(split_partition(p1));
   CAF_CHECK_EQUAL(refused.code, status::snapshot_required);
   CAF_CHECK(refused.reason.find("application_moves_data") != std::string::npos);
@@ -367,14 +361,14 @@ CAF_TEST(without a divisible machine nothing is split unless the application cop
 
 CAF_TEST(a node that was down during splits and merges reaches the same state) {
   for (std::uint64_t seed = 30; seed < 34; ++seed) {
-    keyed_cluster x{{.seed = seed, .partitions = 1, .adjust = small_parts}};
+    keyed_cluster x{{.partitions = 1, .seed = seed, .adjust = small_parts}};
     put_many(x, 20);
-    x.nodes->crash(3);
+    x.crash(3);
     CAF_REQUIRE(x.change_and_await(split_partition(p1)).code == status::success);
     put_many(x, 20, "while");
     CAF_REQUIRE(x.change_and_await(split_partition(p2)).code == status::success);
     CAF_REQUIRE(x.change_and_await(merge_partitions(p2, p3)).code == status::success);
-    CAF_REQUIRE(x.nodes->start(3).ok());
+    CAF_REQUIRE(x.start(3).ok());
     put_many(x, 20, "after");
     x.check();
   }
@@ -386,39 +380,38 @@ CAF_TEST(the log of partition 0 is compacted and a node that needs more of it ge
     config.log_tail_bytes_max = 0;
     config.max_entries_per_compaction = 5;
   };
-  keyed_cluster x{{.seed = 40, .partitions = 1, .adjust = often}};
-  x.nodes->crash(3);
+  keyed_cluster x{{.partitions = 1, .seed = 40, .adjust = often}};
+  x.crash(3);
   for (std::uint64_t i = 0; i < 20; ++i)
     CAF_REQUIRE(x.change_and_await(create_partition(partition_id{100 + i})).code == status::success);
   for (std::uint64_t i = 0; i < 20; i += 2)
     CAF_REQUIRE(x.change_and_await(remove_partition(partition_id{100 + i})).code == status::success);
   auto status_of = [&](std::size_t number) {
-    return x.nodes->await(x.nodes->ask<node_status>(x.nodes->node(number), get_status{{partition_id{0}}}))
-      .partitions[0];
+    return x.await(x.ask<node_status>(x.node(number), get_status{{partition_id{0}}})).partitions[0];
   };
   CAF_CHECK(status_of(1).first > log_index{20} && status_of(2).first > log_index{20});
-  CAF_REQUIRE(x.nodes->start(3).ok());
+  CAF_REQUIRE(x.start(3).ok());
   x.check();
   CAF_CHECK(status_of(3).first > log_index{20});
   CAF_CHECK(x.map_of(3).find(partition_id{100})->state == partition_state::removed);
   // All nodes start with the kept map, and removed partitions do not return.
   for (std::size_t i = 1; i <= 3; ++i)
-    x.nodes->stop(i);
-  x.nodes->start_all();
-  x.nodes->leader_of(partition_id{101});
+    x.stop(i);
+  x.start_all();
+  x.leader_of(partition_id{101});
   x.check();
   CAF_CHECK_EQUAL(x.change(create_partition(partition_id{100})).code, status::errored);
 }
 
 CAF_TEST(a pending change of partition 0 is answered when its node stops) {
-  keyed_cluster x{{.seed = 21, .partitions = 1, .adjust = {}}};
-  auto leader = x.nodes->leader_of(partition_id{0});
+  keyed_cluster x{{.partitions = 1, .seed = 21}};
+  auto leader = x.leader_of(partition_id{0});
   auto other = leader % 3 + 1;
-  x.nodes->network->cut(node_id{other}, node_id{leader}); // it still receives messages of the leader
-  x.nodes->network->cut(node_id{other}, node_id{other % 3 + 1});
-  auto answer = x.nodes->ask<change_result>(x.nodes->node(other), create_partition());
-  x.nodes->scheduler.run_for(50ms);
+  x.network->cut(node_id{other}, node_id{leader}); // it still receives messages of the leader
+  x.network->cut(node_id{other}, node_id{other % 3 + 1});
+  auto answer = x.ask<change_result>(x.node(other), create_partition());
+  x.scheduler.run_for(50ms);
   CAF_CHECK(!answer->done());
-  CAF_CHECK(x.nodes->stop(other).code == status::success);
-  CAF_CHECK_EQUAL(x.nodes->await(answer).code, status::replication_failed);
+  CAF_CHECK(x.stop(other).code == status::success);
+  CAF_CHECK_EQUAL(x.await(answer).code, status::replication_failed);
 }

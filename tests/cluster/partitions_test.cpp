@@ -4,7 +4,7 @@
 
 #include "actors/node/hosted_record.hpp"
 #include "actors/partition/partition_actor.hpp"
-#include "tests/cluster/faulty_wal.hpp"
+#include "tests/support/cluster/faulty_wal.hpp"
 
 #define CAF_SUITE cluster_partitions
 #include <caf/test/unit_test.hpp>

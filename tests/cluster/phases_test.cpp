@@ -1,6 +1,6 @@
 // Every fault at every involved node and every step of an operation: directly before the step's entry is in the log of
 // partition 0, and directly after.
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 #define CAF_SUITE cluster_phases
 #include <caf/test/unit_test.hpp>
@@ -58,26 +58,26 @@ struct turn {
 struct course {
   /// A leader that is cut off steps down, or still considers itself the leader.
   course(const deed& what, bool notices)
-    : x{{.seed = 5, .partitions = what.merges ? 2u : 1u, .adjust = [notices](raft_config& config) {
+    : x{{.partitions = what.merges ? 2u : 1u, .seed = 5, .adjust = [notices](raft_config& config) {
            config.proposal_timeout = 1s;
            config.enable_check_quorum = notices;
          }}} {
     for (std::size_t i = 0; i < 12; ++i)
       x.put("key" + std::to_string(i) + "/x", "w" + std::to_string(i));
-    x.nodes->leader_of(p0);
+    x.leader_of(p0);
     listen();
-    answer = x.nodes->ask<change_result>(x.nodes->node(1), request_of(what));
+    answer = x.ask<change_result>(x.node(1), request_of(what));
     if (what.cancels) {
-      x.nodes->scheduler.run_until([&] { return answer->done(); }, 10s);
+      x.scheduler.run_until([&] { return answer->done(); }, 10s);
       auto id = answer->value ? answer->value->operation : operation_id{};
-      x.nodes->ask<change_result>(x.nodes->node(2), cancel_operation(id));
+      x.ask<change_result>(x.node(2), cancel_operation(id));
     }
   }
 
   void listen() {
     x.watch_maps([this](const partition_map& y) {
       if (!y.operations.empty() && (turns.empty() || turns.back().phase != y.operations.back().phase))
-        turns.push_back({x.nodes->scheduler.steps(), y.operations.back().phase});
+        turns.push_back({x.scheduler.steps(), y.operations.back().phase});
     });
   }
 
@@ -90,14 +90,14 @@ struct course {
 std::vector<turn> turns_of(const deed& what, bool notices) {
   course plain{what, notices};
   auto is_ended = [&] { return !plain.turns.empty() && is_over(plain.turns.back().phase); };
-  CAF_REQUIRE(plain.x.nodes->scheduler.run_until(is_ended, 1min));
+  CAF_REQUIRE(plain.x.scheduler.run_until(is_ended, 1min));
   return plain.turns;
 }
 
 std::size_t node_of(course& y, victim role, const deed& what) {
   auto leader = [&](partition_id id) -> std::size_t {
-    for (auto i : y.x.nodes->up()) {
-      auto answer = y.x.nodes->await(y.x.nodes->ask<leader_result>(y.x.nodes->node(i), is_leader{id}));
+    for (auto i : y.x.up()) {
+      auto answer = y.x.await(y.x.ask<leader_result>(y.x.node(i), is_leader{id}));
       if (answer.code == status::success)
         return i;
     }
@@ -118,14 +118,14 @@ std::size_t node_of(course& y, victim role, const deed& what) {
 
 void strike(keyed_cluster& x, fault how, std::size_t number) {
   switch (how) {
-    case fault::crash: x.nodes->crash(number); break;
+    case fault::crash: x.crash(number); break;
     case fault::isolate:
-    case fault::stand_still: x.nodes->network->isolate(node_id{number}); break;
+    case fault::stand_still: x.network->isolate(node_id{number}); break;
     default:
       for (std::size_t other = 1; other <= 3; ++other)
         if (other != number) {
           auto out = how == fault::cut_to_others;
-          x.nodes->network->cut(node_id{out ? number : other}, node_id{out ? other : number});
+          x.network->cut(node_id{out ? number : other}, node_id{out ? other : number});
         }
   }
 }
@@ -133,19 +133,19 @@ void strike(keyed_cluster& x, fault how, std::size_t number) {
 /// Checks that the operation ends without the victim, and that nothing is lost or duplicated after the victim's return.
 void check_case(const deed& what, std::uint64_t at, victim role, fault how, const std::string& name) {
   course y{what, how != fault::stand_still};
-  auto& scheduler = y.x.nodes->scheduler;
+  auto& scheduler = y.x.scheduler;
   scheduler.run_until([&] { return scheduler.steps() >= at; }, 1min);
   auto number = node_of(y, role, what);
   if (number == 0)
     return; // no node has this role now
   strike(y.x, how, number);
   try {
-    y.x.nodes->scheduler.run_for(3s);
+    y.x.scheduler.run_for(3s);
     for (std::size_t i = 0; i < 12; i += 3)
       y.x.put("key" + std::to_string(i) + "/x", "meanwhile" + std::to_string(i));
-    y.x.nodes->network->heal();
+    y.x.network->heal();
     if (how == fault::crash)
-      CAF_REQUIRE(y.x.nodes->start(number).ok());
+      CAF_REQUIRE(y.x.start(number).ok());
     for (std::size_t i = 0; i < 12; i += 3)
       y.x.put("key" + std::to_string(i) + "/x", "after" + std::to_string(i));
     y.x.check();

@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "tests/cluster/member_steps.hpp"
+#include "tests/support/cluster/member_steps.hpp"
 
 using namespace cluster_test;
 using namespace kommander;
@@ -26,7 +26,7 @@ std::size_t number_of(node_id id) {
 /// Returns the partitions that run on a node.
 std::set<std::uint64_t> run_on(keyed_cluster& x, std::size_t number) {
   std::set<std::uint64_t> result;
-  auto status = x.nodes->await(x.nodes->ask<node_status>(x.nodes->node(number), get_status{}));
+  auto status = x.await(x.ask<node_status>(x.node(number), get_status{}));
   for (const auto& each : status.partitions)
     if (each.partition)
       result.insert(each.partition.value());
@@ -47,7 +47,7 @@ bool rests(keyed_cluster& x) {
   for (const auto& each : map.partitions)
     if (each.state != partition_state::removed && each.placement.phase != placement_phase::settled)
       return false;
-  for (auto i : x.nodes->up())
+  for (auto i : x.up())
     if (run_on(x, i) != placed_on(map, i))
       return false;
   return map.version.value() > 0;
@@ -70,8 +70,8 @@ bool wait_for_rest(keyed_cluster& x, const std::function<bool(const partition_ma
   auto is_reached = x.run([&] { return (!also || also(x.map())) && rests(x); }, 120s);
   if (!is_reached) {
     CAF_MESSAGE(describe(x.map()));
-    for (auto i : x.nodes->up()) {
-      auto status = x.nodes->await(x.nodes->ask<node_status>(x.nodes->node(i), get_status{}));
+    for (auto i : x.up()) {
+      auto status = x.await(x.ask<node_status>(x.node(i), get_status{}));
       for (const auto& p : status.partitions) {
         std::string peers;
         for (const auto& q : p.peers)
@@ -90,9 +90,9 @@ bool wait_for_rest(keyed_cluster& x, const std::function<bool(const partition_ma
 
 /// True if a running node knows a leader of the partition.
 bool has_leader(keyed_cluster& x, partition_id id) {
-  return std::ranges::any_of(x.nodes->up(), [&](std::size_t number) {
-    auto found = x.nodes->ask<leader_result>(x.nodes->node(number), wait_for_leader{id, 0ms, 1s});
-    return x.nodes->await(found).code == status::success;
+  return std::ranges::any_of(x.up(), [&](std::size_t number) {
+    auto found = x.ask<leader_result>(x.node(number), wait_for_leader{id, 0ms, 1s});
+    return x.await(found).code == status::success;
   });
 }
 
@@ -105,7 +105,7 @@ bool all_have(const partition_map& map, std::size_t replicas) {
 } // namespace
 
 CAF_TEST(new partitions run on the configured number of nodes) {
-  keyed_cluster x{{.seed = 1, .nodes = 5, .partitions = 5, .adjust = replicated(3)}};
+  keyed_cluster x{{.nodes = 5, .partitions = 5, .seed = 1, .adjust = replicated(3)}};
   CAF_REQUIRE(wait_for_rest(x));
   const auto map = x.map();
   CAF_CHECK_EQUAL(map.replication_factor, 3u);
@@ -120,25 +120,25 @@ CAF_TEST(new partitions run on the configured number of nodes) {
 }
 
 CAF_TEST(a node without a replica names the nodes that have one) {
-  keyed_cluster x{{.seed = 2, .nodes = 4, .partitions = 1, .adjust = replicated(1)}};
+  keyed_cluster x{{.nodes = 4, .partitions = 1, .seed = 2, .adjust = replicated(1)}};
   CAF_REQUIRE(wait_for_rest(x));
   const auto home = x.map().find(partition_id{1})->placement.replicas.front();
   auto stranger = number_of(home) % 4 + 1;
-  auto node = x.nodes->node(stranger);
-  auto leader = x.nodes->await(x.nodes->ask<leader_result>(node, get_leader{partition_id{1}}));
+  auto node = x.node(stranger);
+  auto leader = x.await(x.ask<leader_result>(node, get_leader{partition_id{1}}));
   CAF_CHECK_EQUAL(leader.code, status::not_hosted);
   CAF_CHECK_EQUAL(leader.leader.id, home);
   CAF_CHECK(leader.leader.address.port != 0);
-  auto waited = x.nodes->await(x.nodes->ask<leader_result>(node, wait_for_leader{partition_id{1}}));
+  auto waited = x.await(x.ask<leader_result>(node, wait_for_leader{partition_id{1}}));
   CAF_CHECK_EQUAL(waited.code, status::not_hosted);
   propose only_there{partition_id{1}, "put", "k=v"};
   only_there.forward = false;
-  auto refused = x.nodes->await(x.nodes->ask<propose_result>(node, only_there));
+  auto refused = x.await(x.ask<propose_result>(node, only_there));
   CAF_CHECK_EQUAL(refused.code, status::not_hosted);
   CAF_CHECK_EQUAL(refused.leader.id, home);
   CAF_CHECK(refused.reason.starts_with("partition 1 is on n")); // "n2", or "node 2" until the roster has its name
   CAF_CHECK(refused.reason.ends_with(to_string(home)));
-  auto read = x.nodes->await(x.nodes->ask<read_result>(node, read_barrier{partition_id{1}}));
+  auto read = x.await(x.ask<read_result>(node, read_barrier{partition_id{1}}));
   CAF_CHECK_EQUAL(read.code, status::not_hosted);
   CAF_CHECK_EQUAL(read.leader.id, home);
 }
@@ -146,7 +146,7 @@ CAF_TEST(a node without a replica names the nodes that have one) {
 CAF_TEST(a new replication factor moves replicas under writes without losses) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .nodes = 5, .partitions = 3, .adjust = replicated(0)}};
+    keyed_cluster x{{.nodes = 5, .partitions = 3, .seed = seed, .adjust = replicated(0)}};
     x.begin_writer("a");
     x.begin_writer("b");
     CAF_REQUIRE(writes_on(x, 30));
@@ -173,13 +173,13 @@ CAF_TEST(a new replication factor moves replicas under writes without losses) {
 CAF_TEST(a dead member is replaced where it had replicas) {
   for (std::uint64_t seed = 1; seed <= 3; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .nodes = 5, .partitions = 4, .adjust = replicated(3)}};
+    keyed_cluster x{{.nodes = 5, .partitions = 4, .seed = seed, .adjust = replicated(3)}};
     CAF_REQUIRE(wait_for_rest(x));
     x.begin_writer("a");
     x.begin_writer("b");
     CAF_REQUIRE(writes_on(x, 30));
     auto dead = seed + 1;
-    x.nodes->crash(dead);
+    x.crash(dead);
     auto removed = change_of(x, 1, remove_member(node_id{dead}));
     CAF_CHECK_EQUAL(removed.reason, "");
     CAF_CHECK_EQUAL(removed.code, status::success);
@@ -187,9 +187,9 @@ CAF_TEST(a dead member is replaced where it had replicas) {
     CAF_CHECK(writes_on(x, 30));
     // The new replicas count for majorities.
     auto next = dead % 5 + 1;
-    x.nodes->crash(next);
+    x.crash(next);
     CAF_CHECK(writes_on(x, 30));
-    CAF_REQUIRE(x.nodes->start(next).ok());
+    CAF_REQUIRE(x.start(next).ok());
     x.end_writers();
     CAF_CHECK(wait_for_rest(x));
     x.check();
@@ -197,11 +197,11 @@ CAF_TEST(a dead member is replaced where it had replicas) {
 }
 
 CAF_TEST(a new node takes the place of a dead one and votes in it) {
-  keyed_cluster x{{.seed = 7, .nodes = 3, .partitions = 2, .adjust = replicated(3)}};
+  keyed_cluster x{{.nodes = 3, .partitions = 2, .seed = 7, .adjust = replicated(3)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 20));
-  x.nodes->crash(3); // the node never returns
+  x.crash(3); // the node never returns
   membership_result removed;
   for (auto tries = 0; tries < 5 && removed.code != status::success; ++tries)
     removed = change_of(x, 1, remove_member(node_id{3}));
@@ -210,17 +210,17 @@ CAF_TEST(a new node takes the place of a dead one and votes in it) {
   auto number = grow(x);
   CAF_CHECK(wait_for_rest(x, [](const auto& map) { return all_have(map, 3); }));
   CAF_CHECK(writes_on(x, 20));
-  x.nodes->crash(1);
+  x.crash(1);
   CAF_CHECK(writes_on(x, 20)); // two of three: the new one counts
   CAF_CHECK_EQUAL(placed_on(x.map_of(number), number).size(), 2u);
-  CAF_REQUIRE(x.nodes->start(1).ok());
+  CAF_REQUIRE(x.start(1).ok());
   x.end_writers();
   CAF_CHECK(wait_for_rest(x));
   x.check();
 }
 
 CAF_TEST(a replica that returns to a node continues from its old log) {
-  keyed_cluster x{{.seed = 4, .nodes = 3, .partitions = 1, .adjust = replicated(3)}};
+  keyed_cluster x{{.nodes = 3, .partitions = 1, .seed = 4, .adjust = replicated(3)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 30));
@@ -232,9 +232,9 @@ CAF_TEST(a replica that returns to a node continues from its old log) {
     }
     // All three vote again, so any one of them can fail.
     auto victim = static_cast<std::size_t>(round) + 1;
-    x.nodes->crash(victim);
+    x.crash(victim);
     CAF_CHECK(writes_on(x, 20));
-    CAF_REQUIRE(x.nodes->start(victim).ok());
+    CAF_REQUIRE(x.start(victim).ok());
     CAF_CHECK(wait_for_rest(x));
   }
   x.end_writers();
@@ -242,32 +242,32 @@ CAF_TEST(a replica that returns to a node continues from its old log) {
 }
 
 CAF_TEST(a node with an empty disk gets its replicas again) {
-  keyed_cluster x{{.seed = 8, .nodes = 3, .partitions = 4, .adjust = replicated(3)}};
+  keyed_cluster x{{.nodes = 3, .partitions = 4, .seed = 8, .adjust = replicated(3)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 30));
-  x.nodes->crash(2);
+  x.crash(2);
   CAF_REQUIRE(replace_disks(x, {2}));
   CAF_REQUIRE(wait_for_rest(x, [](const auto& map) { return all_have(map, 3); }));
   CAF_REQUIRE(x.wait_for_voters({1, 2, 3}));
   // Any other node can fail now.
-  x.nodes->crash(3);
+  x.crash(3);
   CAF_CHECK(writes_on(x, 20));
-  CAF_REQUIRE(x.nodes->start(3).ok());
+  CAF_REQUIRE(x.start(3).ok());
   x.end_writers();
   CAF_CHECK(wait_for_rest(x));
   x.check();
 }
 
 CAF_TEST(a partition that has lost its only disk does not start empty) {
-  keyed_cluster x{{.seed = 6, .nodes = 3, .partitions = 3, .adjust = replicated(1)}};
+  keyed_cluster x{{.nodes = 3, .partitions = 3, .seed = 6, .adjust = replicated(1)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 30));
   x.end_writers();
   const auto lost = placed_on(x.map(), 2);
   CAF_REQUIRE(!lost.empty());
-  x.nodes->crash(2);
+  x.crash(2);
   CAF_REQUIRE(replace_disks(x, {2})); // partition 0 has two other disks
   x.run([] { return false; }, 20s);
   for (auto id : lost)
@@ -275,7 +275,7 @@ CAF_TEST(a partition that has lost its only disk does not start empty) {
 }
 
 CAF_TEST(a partition that has lost all its disks does not start empty) {
-  keyed_cluster x{{.seed = 9, .nodes = 5, .partitions = 1, .adjust = replicated(2)}};
+  keyed_cluster x{{.nodes = 5, .partitions = 1, .seed = 9, .adjust = replicated(2)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   CAF_REQUIRE(writes_on(x, 30));
@@ -285,7 +285,7 @@ CAF_TEST(a partition that has lost all its disks does not start empty) {
   for (auto id : map.partitions.front().placement.replicas)
     lost.push_back(number_of(id));
   for (auto number : lost)
-    x.nodes->crash(number);
+    x.crash(number);
   CAF_REQUIRE(replace_disks(x, lost));
   x.run([] { return false; }, 20s);
   CAF_CHECK(!has_leader(x, partition_id{1}));
@@ -294,7 +294,7 @@ CAF_TEST(a partition that has lost all its disks does not start empty) {
 CAF_TEST(replicas move although the leaders crash) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed) {
     CAF_MESSAGE("seed " << seed);
-    keyed_cluster x{{.seed = seed, .nodes = 5, .partitions = 3, .adjust = replicated(3)}};
+    keyed_cluster x{{.nodes = 5, .partitions = 3, .seed = seed, .adjust = replicated(3)}};
     CAF_REQUIRE(wait_for_rest(x));
     x.begin_writer("a");
     x.begin_writer("b");
@@ -304,10 +304,10 @@ CAF_TEST(replicas move although the leaders crash) {
       // The crash can hit any step.
       for (auto crashes = 0; crashes < 2; ++crashes) {
         x.run([] { return false; }, std::chrono::milliseconds{37 * seed + 90 * static_cast<std::uint64_t>(crashes)});
-        auto victim = x.nodes->leader_of(partition_id{0});
-        x.nodes->crash(victim);
+        auto victim = x.leader_of(partition_id{0});
+        x.crash(victim);
         x.run([] { return false; }, 500ms);
-        CAF_REQUIRE(x.nodes->start(victim).ok());
+        CAF_REQUIRE(x.start(victim).ok());
       }
       CAF_CHECK(wait_for_rest(x, [&](const auto& map) { return all_have(map, factor); }));
       CAF_CHECK(writes_on(x, 20));
@@ -318,7 +318,7 @@ CAF_TEST(replicas move although the leaders crash) {
 }
 
 CAF_TEST(split and merge work where the two are on different nodes) {
-  keyed_cluster x{{.seed = 3, .nodes = 5, .partitions = 1, .adjust = replicated(2)}};
+  keyed_cluster x{{.nodes = 5, .partitions = 1, .seed = 3, .adjust = replicated(2)}};
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   x.begin_writer("b");
@@ -337,7 +337,7 @@ CAF_TEST(split and merge work where the two are on different nodes) {
 }
 
 CAF_TEST(replicas spread over a node that has joined) {
-  keyed_cluster x{{.seed = 6, .nodes = 2, .partitions = 4, .adjust = [](raft_config& y) {
+  keyed_cluster x{{.nodes = 2, .partitions = 4, .seed = 6, .adjust = [](raft_config& y) {
                      y.replication_factor = 2;
                      y.replica_balancer_interval = 1s;
                      y.enable_leader_balancer = false;
@@ -345,7 +345,7 @@ CAF_TEST(replicas spread over a node that has joined) {
   CAF_REQUIRE(wait_for_rest(x));
   x.begin_writer("a");
   auto number = x.add_node();
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   auto is_even = [&](const partition_map& map) {
     for (std::size_t i = 1; i <= 3; ++i)
       if (placed_on(map, i).size() < 2)

@@ -1,5 +1,5 @@
 // Proposals of all kinds through real nodes: manual ones, batches, retries, checkpoints.
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 #include <algorithm>
 #include <random>
@@ -36,11 +36,6 @@ struct started : virtual_cluster {
     start_all();
   }
 
-  template <class Request>
-  propose_result at_leader(Request x) {
-    return await(ask<propose_result>(node(leader_of(p)), std::move(x)));
-  }
-
   /// Returns the entries of all state machines after checking that they are equal.
   std::vector<std::string> payloads() {
     check_replicas();
@@ -55,12 +50,6 @@ struct started : virtual_cluster {
     crash(old);
     leader_of(p);
     require(start(old).ok(), "the crashed leader starts again");
-  }
-
-  void restart_all() {
-    for (std::size_t i = 1; i <= 3; ++i)
-      crash(i);
-    start_all();
   }
 
   std::size_t open_tickets(std::size_t number) {

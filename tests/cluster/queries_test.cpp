@@ -1,6 +1,6 @@
 /// Questions to the state machines of a cluster.
 #define CAF_SUITE cluster_forwarding
-#include "tests/cluster/word_list.hpp"
+#include "tests/support/cluster/word_list.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -13,7 +13,7 @@ namespace {
 constexpr auto p = word_cluster::p;
 
 query_result ask(word_cluster& x, std::size_t number, query question) {
-  return x.get<query_result>(number, std::move(question));
+  return x.answer(number, std::move(question));
 }
 
 } // namespace
@@ -27,7 +27,7 @@ CAF_TEST(a query at any node sees each acknowledged write) {
     for (std::size_t i = 0; i < 30; ++i) {
       auto word = std::to_string(i);
       expected += word + " ";
-      CAF_REQUIRE_EQUAL(x.get<propose_result>(i % 3 + 1, propose{p, "a", word}).reason, "");
+      CAF_REQUIRE_EQUAL(x.answer(i % 3 + 1, propose{p, "a", word}).reason, "");
       auto policy = i % 2 == 0 ? read_policy::leader : read_policy::follower;
       auto answer = ask(x, (i / 3) % 3 + 1, {p, bytes{"a"}, policy});
       CAF_CHECK_EQUAL(answer.answer.view(), expected);
@@ -38,7 +38,7 @@ CAF_TEST(a query at any node sees each acknowledged write) {
 
 CAF_TEST(a local answer has an age) {
   word_cluster x;
-  CAF_REQUIRE_EQUAL(x.get<propose_result>(1, propose{p, "a", "x"}).reason, "");
+  CAF_REQUIRE_EQUAL(x.answer(1, propose{p, "a", "x"}).reason, "");
   x.check_replicas();
   auto alone = x.follower();
   x.network->isolate(node_id{alone});
@@ -69,7 +69,7 @@ CAF_TEST(an exception of a query is its reason and the state machine goes on) {
   auto refused = ask(x, x.follower(), {p, {}});
   CAF_CHECK(refused.code == status::errored);
   CAF_CHECK_NOT_EQUAL(refused.reason.find("the key is empty"), std::string::npos);
-  CAF_CHECK_EQUAL(x.get<propose_result>(1, propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(1, propose{p, "a", "x"}).reason, "");
 }
 
 CAF_TEST(a state machine without a handler answers no queries) {

@@ -4,7 +4,7 @@
 
 #include <random>
 
-#include "tests/cluster/word_list.hpp"
+#include "tests/support/cluster/word_list.hpp"
 #include "tests/support/linearizability/checker.hpp"
 
 using namespace kommander;

@@ -27,10 +27,6 @@ public:
     propose_surely(p, "before");
   }
 
-  partition_status status_of(std::size_t number, partition_id partition) {
-    return await(ask<node_status>(node(number), get_status{{partition}})).partitions.at(0);
-  }
-
   bool sleeps(std::size_t number, partition_id partition) {
     return status_of(number, partition).quiesced;
   }
@@ -78,10 +74,6 @@ public:
     auto handle = caf::actor_cast<caf::strong_actor_ptr>(node(number));
     caf::anon_send(caf::actor_cast<liveness_listener>(handle), liveness_changed{std::move(view)});
     scheduler.settle();
-  }
-
-  std::size_t another(std::size_t number) {
-    return number == 1 ? 2 : 1;
   }
 
 private:
@@ -178,7 +170,7 @@ CAF_TEST(a quiesced follower answers reads) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   cluster.scheduler.run_for(5min);
-  auto follower = cluster.another(cluster.leader_of(p));
+  auto follower = another(cluster.leader_of(p));
   auto read = cluster.await(cluster.ask<read_result>(cluster.node(follower), read_barrier{p, read_policy::follower}));
   CAF_CHECK(read.code == status::success);
   CAF_CHECK(read.index == cluster.status_of(follower, p).commit);
@@ -189,7 +181,7 @@ CAF_TEST(a quiesced follower refuses a proposal and checks its leader) {
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
   auto term = cluster.status_of(leader, p).term;
-  auto follower = cluster.another(leader);
+  auto follower = another(leader);
   CAF_CHECK(cluster.propose(follower, p, "elsewhere").code == status::node_is_not_leader);
   CAF_CHECK(!cluster.sleeps(follower, p));
   cluster.scheduler.run_for(10s);
@@ -201,7 +193,7 @@ CAF_TEST(leadership of a quiesced partition can be transferred) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
-  auto target = cluster.another(leader);
+  auto target = another(leader);
   auto done =
     cluster.await(cluster.ask<operation_result>(cluster.node(leader), transfer_leadership{p, node_id{target}}));
   CAF_CHECK(done.code == status::success);
@@ -234,7 +226,7 @@ CAF_TEST(a dead leader of quiesced partitions is replaced within one election) {
     auto dead = cluster.leader_of(p);
     auto term = cluster.status_of(dead, p).term;
     cluster.crash(dead);
-    auto witness = cluster.another(dead);
+    auto witness = another(dead);
     auto replaced = [&] {
       auto x = cluster.status_of(witness, p);
       return x.term > term && x.leader.id;
@@ -253,7 +245,7 @@ CAF_TEST(a leader that was cut off during quiescence is replaced and finds its s
   cluster.fall_asleep();
   auto old = cluster.leader_of(p);
   auto term = cluster.status_of(old, p).term;
-  auto witness = cluster.another(old);
+  auto witness = another(old);
   cluster.network->isolate(node_id{old});
   CAF_CHECK(cluster.becomes([&] { return cluster.status_of(witness, p).term > term; }));
   cluster.network->heal();
@@ -285,7 +277,7 @@ CAF_TEST(a quiesced leader updates a follower that restarts) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
-  auto follower = cluster.another(leader);
+  auto follower = another(leader);
   cluster.crash(follower);
   cluster.propose_surely(p, "meanwhile");
   cluster.scheduler.run_for(bedtime);
@@ -299,7 +291,7 @@ CAF_TEST(a quiesced leader updates a follower that restarts) {
 CAF_TEST(a leader does not quiesce while a follower lacks entries) {
   sleeping_cluster cluster;
   auto leader = cluster.leader_of(p);
-  auto behind = cluster.another(leader);
+  auto behind = another(leader);
   cluster.network->cut(node_id{leader}, node_id{behind});
   cluster.propose_surely(p, "not for all");
   cluster.scheduler.run_for(bedtime);
@@ -324,7 +316,7 @@ CAF_TEST(a quiesced leader is replaced when its state machine ends) {
   auto term = cluster.status_of(leader, p).term;
   *ends = true; // one state machine for all partitions of the node: an entry of another one ends it
   cluster.propose_later(leader, q, "kills");
-  auto witness = cluster.another(leader);
+  auto witness = another(leader);
   CAF_CHECK(cluster.becomes(
     [&] {
       auto x = cluster.status_of(witness, p);
@@ -340,7 +332,7 @@ CAF_TEST(a wrong suspicion of a follower changes no leader) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
-  auto follower = cluster.another(leader);
+  auto follower = another(leader);
   auto term = cluster.status_of(leader, p).term;
   cluster.believe(follower, leader, liveness::suspect);
   CAF_CHECK(!cluster.sleeps(follower, p));
@@ -377,7 +369,7 @@ CAF_TEST(a restarted node is asked whether it still leads) {
   sleeping_cluster cluster;
   cluster.fall_asleep();
   auto leader = cluster.leader_of(p);
-  auto follower = cluster.another(leader);
+  auto follower = another(leader);
   cluster.believe(follower, leader, liveness::alive, 1);
   CAF_CHECK(cluster.sleeps(follower, p));
   auto before = cluster.messages();
@@ -389,7 +381,7 @@ CAF_TEST(a restarted node is asked whether it still leads) {
 CAF_TEST(a node that is removed during its quiescence joins again) {
   sleeping_cluster cluster;
   auto leader = cluster.leader_of(system_partition);
-  auto number = cluster.another(leader);
+  auto number = another(leader);
   auto removed = node_id{number};
   cluster.fall_asleep();
   cluster.network->lose([=](const raft_message& message) { // the removed node misses no ping

@@ -14,10 +14,6 @@ cluster_options with(std::uint64_t seed) {
   return options;
 }
 
-std::size_t another(std::size_t node) {
-  return node % 3 + 1;
-}
-
 pending_ptr<read_result> read_later(virtual_cluster& cluster, std::size_t node, read_policy policy) {
   return cluster.ask<read_result>(cluster.node(node), read_barrier{.partition = p, .policy = policy, .forward = false});
 }
@@ -62,10 +58,10 @@ CAF_TEST(a read barrier is refused if its policy cannot be satisfied) {
   virtual_cluster cluster{with(1)};
   cluster.start_all();
   auto leader = cluster.leader_of(p);
-  auto refused = read(cluster, another(leader), read_policy::leader);
+  auto refused = read(cluster, next_node(leader), read_policy::leader);
   CAF_CHECK(refused.code == status::node_is_not_leader);
   CAF_CHECK_EQUAL(refused.leader.id.value(), leader);
-  CAF_CHECK(read(cluster, another(leader), read_policy::local).code == status::success);
+  CAF_CHECK(read(cluster, next_node(leader), read_policy::local).code == status::success);
   CAF_CHECK(read(cluster, leader, static_cast<read_policy>(9)).code == status::invalid_argument);
   auto nowhere = cluster.ask<read_result>(cluster.node(leader), read_barrier{partition_id{7}});
   CAF_CHECK(cluster.await(nowhere).code == status::unknown_partition);
@@ -85,7 +81,7 @@ CAF_TEST(an isolated node answers no read but a local one) {
 CAF_TEST(a read of a follower outlives its leader) {
   cut_off x{3};
   auto& [cluster, leader] = x;
-  auto answer = read_later(cluster, another(leader), read_policy::follower);
+  auto answer = read_later(cluster, next_node(leader), read_policy::follower);
   CAF_CHECK(cluster.await(answer).code == status::success);
 }
 
@@ -141,7 +137,7 @@ CAF_TEST(one timer releases the gathered entries of all partitions after each bu
       for (auto [partition, leader] : leaders)
         CAF_REQUIRE(cluster.propose(leader, partition, "entry").code == status::success);
     cluster.scheduler.settle();
-    auto has_all = [&](const auto& led) { return cluster.journal_of(another(led.second)).size(led.first) >= known; };
+    auto has_all = [&](const auto& led) { return cluster.journal_of(next_node(led.second)).size(led.first) >= known; };
     CAF_CHECK(std::ranges::none_of(leaders, has_all));
     CAF_CHECK(cluster.scheduler.run_until([&] { return std::ranges::all_of(leaders, has_all); },
                                           std::chrono::milliseconds{10}));
@@ -154,23 +150,23 @@ CAF_TEST(a follower gathers the entries of a burst until a read or for ten milli
     virtual_cluster cluster{with(1)};
     cluster.start_all();
     auto leader = cluster.leader_of(p);
-    const auto& followed = cluster.journal_of(another(leader));
+    const auto& followed = cluster.journal_of(next_node(leader));
     auto begun = cluster.now();
     for (auto n = 1; n <= 10; ++n)
       CAF_REQUIRE(cluster.propose(leader, p, "entry " + std::to_string(n)).code == status::success);
     cluster.scheduler.settle();
     CAF_CHECK_LESS_OR_EQUAL(followed.size(p), 1u);
     if (end == ending::read) {
-      CAF_CHECK(read(cluster, another(leader), read_policy::follower).code == status::success);
+      CAF_CHECK(read(cluster, next_node(leader), read_policy::follower).code == status::success);
       CAF_CHECK(cluster.now() == begun); // no timer was necessary
       CAF_CHECK_EQUAL(followed.size(p), 10u);
     } else if (end == ending::unanswered_read) {
-      cluster.network->isolate(node_id{another(leader)}); // the leader's answer would end the wait as well
-      read_later(cluster, another(leader), read_policy::follower);
+      cluster.network->isolate(node_id{next_node(leader)}); // the leader's answer would end the wait as well
+      read_later(cluster, next_node(leader), read_policy::follower);
       cluster.scheduler.settle();
       CAF_CHECK_EQUAL(followed.size(p), 9u);
     } else { // the follower knows that nine entries are committed
-      cluster.network->isolate(node_id{another(leader)});
+      cluster.network->isolate(node_id{next_node(leader)});
       CAF_CHECK(cluster.scheduler.run_until([&] { return followed.size(p) == 9; }, std::chrono::milliseconds{10}));
     }
   }

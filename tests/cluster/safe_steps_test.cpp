@@ -1,6 +1,7 @@
 // Signs that the next step of an operator is safe, and changes of members that take long.
 #define CAF_SUITE cluster_safe_steps
-#include "tests/cluster/member_steps.hpp"
+#include "tests/support/cluster/member_steps.hpp"
+#include "tests/support/text.hpp"
 
 #include <spdlog/sinks/ringbuffer_sink.h>
 
@@ -29,14 +30,12 @@ public:
   }
 
 private:
-  std::shared_ptr<spdlog::logger> log_ = component_logger("coordinator");
+  std::shared_ptr<spdlog::logger> log_ = spdlog::get(component_logger("coordinator")->name());
   std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> lines_ = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(100);
   std::vector<spdlog::sink_ptr> sinks_{lines_};
 };
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+using kommander::test::contains;
 
 void put_words(keyed_cluster& x, std::size_t count) {
   for (std::size_t i = 0; i < count; ++i)
@@ -50,19 +49,19 @@ void one_entry_at_a_time(raft_config& config) {
 }
 
 void delay_messages(keyed_cluster& x) {
-  x.nodes->network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
+  x.network->set_faults({.delay_min = 30ms, .delay_max = 30ms});
 }
 
 /// Loses the entries of partition 1 for one node.
 void starve(keyed_cluster& x, std::size_t number) {
-  x.nodes->network->lose([number](const raft_message& message) {
+  x.network->lose([number](const raft_message& message) {
     return message.partition == partition_id{1} && without_disk(message.to) == node_id{number}
            && std::holds_alternative<append_request>(message.body);
   });
 }
 
 std::vector<stalled_work> stalled_work_of(keyed_cluster& x) {
-  return x.nodes->call(x.nodes->leader_of(system_partition), get_status{})->stalled;
+  return x.call(x.leader_of(system_partition), get_status{})->stalled;
 }
 
 } // namespace
@@ -75,17 +74,17 @@ CAF_TEST(the next disk can be replaced at the log line or after the join of the 
         one_entry_at_a_time(config);
         config.replication_factor = factor;
       };
-      keyed_cluster x{{.seed = 1 + factor, .partitions = 2, .adjust = adjust}};
+      keyed_cluster x{{.partitions = 2, .seed = 1 + factor, .adjust = adjust}};
       coordinator_lines lines;
       put_words(x, 60);
       delay_messages(x);
-      x.nodes->crash(3);
+      x.crash(3);
       start_with_empty_disks(x, {3});
       if (reads_log)
         CAF_REQUIRE(x.run([&] { return lines.have("the new disk of n3 has replaced the old one"); }, 120s));
       else
         CAF_REQUIRE_EQUAL(join_of(x, 3).reason, "");
-      x.nodes->crash(2);
+      x.crash(2);
       start_with_empty_disks(x, {2});
       CAF_REQUIRE_EQUAL(join_of(x, 2).reason, "");
       x.check();
@@ -94,30 +93,29 @@ CAF_TEST(the next disk can be replaced at the log line or after the join of the 
 
 CAF_TEST(a lone leader accepts a proposal directly after its join) {
   for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-    keyed_cluster x{{.seed = seed, .nodes = 1, .partitions = 4}};
+    keyed_cluster x{{.nodes = 1, .partitions = 4, .seed = seed}};
     put_words(x, 4);
-    x.nodes->crash(1);
-    CAF_REQUIRE(x.nodes->start(1).ok());
-    CAF_REQUIRE(x.nodes->call(1, join{}).ok());
+    x.crash(1);
+    CAF_REQUIRE(x.start(1).ok());
+    CAF_REQUIRE(x.call(1, join{}).ok());
     for (std::uint64_t id = 0; id <= 4; ++id)
-      CAF_CHECK(x.nodes->call(1, is_leader{partition_id{id}}).ok());
+      CAF_CHECK(x.call(1, is_leader{partition_id{id}}).ok());
   }
 }
 
 CAF_TEST(of two leaves at once after an unnoticed crash only one happens) {
   for (auto by_themselves : {true, false}) {
-    keyed_cluster x{{.seed = 3, .nodes = 4, .partitions = 2}};
+    keyed_cluster x{{.nodes = 4, .partitions = 2, .seed = 3}};
     CAF_REQUIRE(x.wait_for_voters({1, 2, 3, 4}));
     std::vector<std::size_t> others{1, 2, 3, 4};
-    auto stays = x.nodes->leader_of(system_partition);
+    auto stays = x.leader_of(system_partition);
     std::erase(others, stays);
-    x.nodes->crash(others[2]);
+    x.crash(others[2]);
     std::vector<pending_ptr<membership_result>> answers;
     for (std::size_t i : {0, 1})
-      answers.push_back(
-        x.nodes->ask<membership_result>(x.nodes->node(by_themselves ? others[i] : stays),
-                                        by_themselves ? leave_cluster() : remove_member(node_id{others[i]})));
-    std::multiset<status> codes{x.nodes->await(answers[0]).code, x.nodes->await(answers[1]).code};
+      answers.push_back(x.ask<membership_result>(x.node(by_themselves ? others[i] : stays),
+                                                 by_themselves ? leave_cluster() : remove_member(node_id{others[i]})));
+    std::multiset<status> codes{x.await(answers[0]).code, x.await(answers[1]).code};
     // A removed node that runs joins again, and then makes room for the second removal.
     CAF_CHECK(codes.count(status::success) >= 1);
     CAF_CHECK(!by_themselves || codes.count(status::insufficient_voters) == 1);
@@ -128,7 +126,7 @@ CAF_TEST(of two leaves at once after an unnoticed crash only one happens) {
 
 CAF_TEST(a member cannot leave while the majority without it is behind) {
   keyed_cluster x{{.seed = 4}};
-  auto leader = x.nodes->leader_of(partition_id{1});
+  auto leader = x.leader_of(partition_id{1});
   auto behind = leader % 3 + 1;
   auto third = behind % 3 + 1;
   starve(x, behind);
@@ -136,18 +134,18 @@ CAF_TEST(a member cannot leave while the majority without it is behind) {
   auto refused = change_of(x, third, leave_cluster());
   CAF_CHECK_EQUAL(refused.code, status::insufficient_voters);
   CAF_CHECK(contains(refused.reason, "partition 1") && contains(refused.reason, "n" + std::to_string(behind)));
-  x.nodes->lose<>();
+  x.lose<>();
   CAF_CHECK_EQUAL(change_of(x, third, leave_cluster()).reason, "");
 }
 
 CAF_TEST(a dead one of three voters stays until a new node votes and the log names it) {
   keyed_cluster x{{.seed = 5, .adjust = [](raft_config& config) { config.dead_member_eviction_grace = 5s; }}};
   coordinator_lines lines;
-  x.nodes->crash(3);
+  x.crash(3);
   CAF_REQUIRE(x.run([&] { return lines.have("n3 is dead, but is not evicted"); }, 60s));
-  x.nodes->scheduler.run_for(30s);
-  x.nodes->crash(2);
-  CAF_REQUIRE(x.nodes->start(3).ok());
+  x.scheduler.run_for(30s);
+  x.crash(2);
+  CAF_REQUIRE(x.start(3).ok());
   put_words(x, 5); // two machines with intact disks are enough
   auto number = grow(x);
   CAF_CHECK(x.run([&] { return lines.have("n2 is evicted") && lines.have("n2 is no longer a member"); }, 60s));
@@ -162,9 +160,9 @@ CAF_TEST(a join may take longer than its timeout while it advances) {
   keyed_cluster x{{.seed = 6, .adjust = adjust}};
   put_words(x, 250);
   delay_messages(x);
-  auto begun = x.nodes->now();
+  auto begun = x.now();
   grow(x);
-  CAF_CHECK(x.nodes->now() - begun > 15s); // virtual time
+  CAF_CHECK(x.now() - begun > 15s); // virtual time
 }
 
 CAF_TEST(a leave may take longer than its timeout while its replica moves) {
@@ -172,12 +170,12 @@ CAF_TEST(a leave may take longer than its timeout while its replica moves) {
     one_entry_at_a_time(config);
     config.replication_factor = 3;
   };
-  keyed_cluster x{{.seed = 7, .nodes = 4, .adjust = adjust}};
+  keyed_cluster x{{.nodes = 4, .seed = 7, .adjust = adjust}};
   put_words(x, 250);
   delay_messages(x);
-  auto begun = x.nodes->now();
-  CAF_CHECK_EQUAL(change_of(x, x.nodes->leader_of(partition_id{1}), leave_cluster(5s)).reason, "");
-  CAF_CHECK(x.nodes->now() - begun > 10s); // virtual time
+  auto begun = x.now();
+  CAF_CHECK_EQUAL(change_of(x, x.leader_of(partition_id{1}), leave_cluster(5s)).reason, "");
+  CAF_CHECK(x.now() - begun > 10s); // virtual time
 }
 
 CAF_TEST(a join without progress ends with its cause and the status has it until the node catches up) {
@@ -185,16 +183,16 @@ CAF_TEST(a join without progress ends with its cause and the status has it until
   put_words(x, 30);
   auto number = x.add_node();
   starve(x, number);
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   auto refused = join_of(x, number);
   CAF_CHECK_EQUAL(refused.code, status::proposal_timeout);
   CAF_CHECK(contains(refused.reason, "the join of n4 waits: in partition 1, n4 "));
   auto stalled = stalled_work_of(x);
   CAF_REQUIRE_EQUAL(stalled.size(), 1u);
   CAF_CHECK(stalled[0].kind == work_kind::join && stalled[0].node == node_id{number} && stalled[0].stalled_for >= 30s);
-  auto findings = x.nodes->call(1, get_diagnosis{})->findings;
+  auto findings = x.call(1, get_diagnosis{})->findings;
   CAF_CHECK_EQUAL(std::ranges::count(findings, finding_code::operation_stalled, &finding::code), 1);
-  x.nodes->lose<>();
+  x.lose<>();
   CAF_CHECK_EQUAL(join_of(x, number).reason, "");
   CAF_CHECK(stalled_work_of(x).empty());
 }

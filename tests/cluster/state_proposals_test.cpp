@@ -3,7 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/vault_cluster.hpp"
+#include "tests/support/cluster/vault_cluster.hpp"
 
 using namespace kommander;
 
@@ -13,16 +13,6 @@ constexpr auto p = cluster_test::vault_cluster::p;
 
 struct proposing_cluster : cluster_test::vault_cluster {
   using vault_cluster::vault_cluster;
-
-  template <class Request>
-  propose_result ask(std::size_t number, Request request) {
-    return nodes->await(nodes->ask<propose_result>(nodes->node(number), std::move(request)));
-  }
-
-  template <class Request>
-  propose_result at_leader(Request request) {
-    return ask(nodes->leader_of(p), std::move(request));
-  }
 
   static kommander::propose once(std::uint64_t sequence) {
     kommander::propose x{p, "once", bytes{"once-" + std::to_string(sequence)}};
@@ -40,20 +30,13 @@ struct proposing_cluster : cluster_test::vault_cluster {
   /// Updates a node by a snapshot, and makes it the leader.
   std::size_t led_by_one_that_was_left_behind() {
     auto victim = left_behind();
-    nodes->network->heal();
+    network->heal();
     check();
     CAF_REQUIRE_EQUAL(watches[victim - 1]->imports, 1u);
-    auto moved = nodes->await(
-      nodes->ask<operation_result>(nodes->node(nodes->leader_of(p)), transfer_leadership{p, node_id{victim}}));
+    auto moved = at_leader(transfer_leadership{p, node_id{victim}});
     CAF_REQUIRE(moved.code == status::success);
-    CAF_REQUIRE_EQUAL(nodes->leader_of(p), victim);
+    CAF_REQUIRE_EQUAL(leader_of(p), victim);
     return victim;
-  }
-
-  void restart_all() {
-    for (std::size_t i = 1; i <= 3; ++i)
-      nodes->crash(i);
-    nodes->start_all();
   }
 
   std::size_t count(const std::string& payload) {
@@ -67,7 +50,7 @@ struct proposing_cluster : cluster_test::vault_cluster {
   }
 
   std::size_t open_tickets(std::size_t number) {
-    return nodes->await(nodes->ask<pending_tickets>(nodes->node(number), get_pending_tickets{p})).tickets.size();
+    return await(ask<pending_tickets>(node(number), get_pending_tickets{p})).tickets.size();
   }
 };
 

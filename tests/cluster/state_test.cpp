@@ -5,7 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/vault_cluster.hpp"
+#include "tests/support/cluster/vault_cluster.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -32,10 +32,10 @@ CAF_TEST(logs are compacted as far as the state machines hold their entries) {
 
 CAF_TEST(a follower that needs compacted entries gets a snapshot and then entries) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    vault_cluster x{seed};
+    vault_cluster x{{.seed = seed}};
     x.propose(30);
     auto victim = x.left_behind();
-    x.nodes->network->heal();
+    x.network->heal();
     x.propose(5);
     x.check();
     CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
@@ -45,10 +45,10 @@ CAF_TEST(a follower that needs compacted entries gets a snapshot and then entrie
       CAF_CHECK_EQUAL(watch->open_exports, 0u);
     }
     CAF_CHECK(parts > 5);
-    CAF_CHECK(x.peer_of(x.nodes->leader_of(p), victim).snapshot == snapshot_progress::none);
+    CAF_CHECK(x.peer_of(x.leader_of(p), victim).snapshot == snapshot_progress::none);
     // The node continues from the installed snapshot.
-    x.nodes->crash(victim);
-    CAF_REQUIRE(x.nodes->start(victim).ok());
+    x.crash(victim);
+    CAF_REQUIRE(x.start(victim).ok());
     x.propose(5);
     x.check();
     CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
@@ -57,12 +57,12 @@ CAF_TEST(a follower that needs compacted entries gets a snapshot and then entrie
 
 CAF_TEST(snapshots arrive over a network that loses and repeats messages) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    vault_cluster x{seed};
+    vault_cluster x{{.seed = seed}};
     auto victim = x.left_behind();
-    x.nodes->network->heal();
-    x.nodes->network->set_faults({.loss = 0.2, .duplication = 0.2, .reordering = 0.2, .delay_max = 20ms});
+    x.network->heal();
+    x.network->set_faults({.loss = 0.2, .duplication = 0.2, .reordering = 0.2, .delay_max = 20ms});
     x.propose(30);
-    x.nodes->network->set_faults({});
+    x.network->set_faults({});
     x.check();
     CAF_CHECK(x.watches[victim - 1]->imports > 0);
   }
@@ -71,7 +71,7 @@ CAF_TEST(snapshots arrive over a network that loses and repeats messages) {
 CAF_TEST(a follower that crashes before during or after an import ends with the same state) {
   for (auto after_import : {false, true})
     for (std::size_t part = 1; part <= 8; part += after_import ? 8 : 1) {
-      vault_cluster x{part};
+      vault_cluster x{{.seed = part}};
       auto victim = x.left_behind();
       auto crashes = std::make_shared<bool>(false);
       auto seen = std::make_shared<std::size_t>(0);
@@ -80,11 +80,11 @@ CAF_TEST(a follower that crashes before during or after an import ends with the 
         watch.at_import = [=] { *crashes = true; };
       else
         watch.before_part = [=] { *crashes = *crashes || ++*seen == part; };
-      x.nodes->network->heal();
+      x.network->heal();
       CAF_REQUIRE(x.wait_for([=] { return *crashes; }));
-      x.nodes->crash(victim);
+      x.crash(victim);
       watch.at_import = watch.before_part = {};
-      CAF_REQUIRE(x.nodes->start(victim).ok());
+      CAF_REQUIRE(x.start(victim).ok());
       x.propose(3);
       x.check();
       CAF_CHECK(watch.imports > 0);
@@ -93,16 +93,16 @@ CAF_TEST(a follower that crashes before during or after an import ends with the 
 
 CAF_TEST(a snapshot transfer continues with the next leader) {
   for (std::size_t part = 1; part <= 5; part += 2) {
-    vault_cluster x{part};
+    vault_cluster x{{.seed = part}};
     auto victim = x.left_behind();
-    auto leader = x.nodes->leader_of(p);
+    auto leader = x.leader_of(p);
     auto seen = std::make_shared<std::size_t>(0);
     x.watches[victim - 1]->before_part = [=] { ++*seen; };
-    x.nodes->network->heal();
+    x.network->heal();
     CAF_REQUIRE(x.wait_for([=] { return *seen >= part; }));
-    x.nodes->crash(leader);
+    x.crash(leader);
     x.propose(5);
-    CAF_REQUIRE(x.nodes->start(leader).ok());
+    CAF_REQUIRE(x.start(leader).ok());
     x.check();
     CAF_CHECK(x.watches[victim - 1]->imports > 0);
   }
@@ -113,9 +113,9 @@ CAF_TEST(a state machine that never answers an export blocks nothing else) {
   auto victim = x.left_behind();
   for (const auto& watch : x.watches)
     watch->mute_export = true;
-  x.nodes->network->heal();
+  x.network->heal();
   x.propose(5);
-  CAF_CHECK(x.peer_of(x.nodes->leader_of(p), victim).snapshot != snapshot_progress::none);
+  CAF_CHECK(x.peer_of(x.leader_of(p), victim).snapshot != snapshot_progress::none);
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 0u);
   for (const auto& watch : x.watches)
     watch->mute_export = false;
@@ -128,8 +128,8 @@ CAF_TEST(a refused import leaves the state machine unchanged and is repeated) {
   auto victim = x.left_behind();
   auto before = x.disks[victim - 1]->states[p].content;
   x.watches[victim - 1]->refuse_import = true;
-  x.nodes->network->heal();
-  x.nodes->scheduler.run_for(3s);
+  x.network->heal();
+  x.scheduler.run_for(3s);
   CAF_CHECK_EQUAL(x.disks[victim - 1]->states[p].content, before);
   CAF_CHECK(x.status_of(victim).failure.empty());
   x.watches[victim - 1]->refuse_import = false;
@@ -141,12 +141,12 @@ CAF_TEST(a restart does not deliver entries that the state machine holds) {
   vault_cluster x;
   x.propose(50);
   x.check();
-  auto victim = x.follower();
-  x.nodes->crash(victim);
+  auto victim = cluster_test::next_node(x.leader_of(p));
+  x.crash(victim);
   auto held = x.disks[victim - 1]->states[p].index;
   x.watches[victim - 1]->applied.clear();
   x.propose(5);
-  CAF_REQUIRE(x.nodes->start(victim).ok());
+  CAF_REQUIRE(x.start(victim).ok());
   x.check();
   const auto& applied = x.watches[victim - 1]->applied;
   CAF_REQUIRE(applied.size() >= 5);
@@ -157,17 +157,17 @@ CAF_TEST(a state machine that has lost its data does not start with a compacted 
   vault_cluster x;
   x.propose(50);
   x.check();
-  auto victim = x.follower();
-  x.nodes->crash(victim);
+  auto victim = cluster_test::next_node(x.leader_of(p));
+  x.crash(victim);
   *x.disks[victim - 1] = {};
-  CAF_REQUIRE(x.nodes->start(victim).ok());
-  x.nodes->scheduler.run_for(1s);
+  CAF_REQUIRE(x.start(victim).ok());
+  x.scheduler.run_for(1s);
   CAF_CHECK(x.status_of(victim).failure.find("holds entries up to 0") != std::string::npos);
   // With an empty disk, the node joins again, and gets a snapshot from the others.
-  x.nodes->crash(victim);
-  x.nodes->replace_disk(victim);
-  CAF_REQUIRE(x.nodes->start(victim).ok());
-  auto joined = x.nodes->await(x.nodes->ask<operation_result>(x.nodes->node(victim), join{}));
+  x.crash(victim);
+  x.replace_disk(victim);
+  CAF_REQUIRE(x.start(victim).ok());
+  auto joined = x.await(x.ask<operation_result>(x.node(victim), join{}));
   CAF_CHECK_EQUAL(joined.reason, "");
   CAF_CHECK(joined.code == status::success);
   x.propose(1);
@@ -177,13 +177,11 @@ CAF_TEST(a state machine that has lost its data does not start with a compacted 
 CAF_TEST(retained entries remain until the release or the end of the owner) {
   vault_cluster x;
   x.propose(1);
-  auto leader = x.nodes->leader_of(p);
+  auto leader = x.leader_of(p);
   auto spawn_owner = [&] {
-    return x.nodes->system->spawn([](caf::event_based_actor*) -> caf::behavior { return {[](int) {}}; });
+    return x.system->spawn([](caf::event_based_actor*) -> caf::behavior { return {[](int) {}}; });
   };
-  auto ask = [&](auto request) {
-    return x.nodes->await(x.nodes->ask<operation_result>(x.nodes->node(leader), std::move(request)));
-  };
+  auto ask = [&](auto request) { return x.await(x.ask<operation_result>(x.node(leader), std::move(request))); };
   caf::actor one = spawn_owner();
   caf::actor two = spawn_owner();
   auto first = caf::actor_cast<caf::strong_actor_ptr>(one);

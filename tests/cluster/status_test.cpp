@@ -2,7 +2,7 @@
 #define CAF_SUITE cluster_status
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;

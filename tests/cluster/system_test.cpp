@@ -6,11 +6,13 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/vault.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/cluster/vault.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
 using cluster_test::spawn_vault;
+using cluster_test::test_cluster;
 using cluster_test::vault_disk;
 using cluster_test::vault_watch;
 
@@ -58,23 +60,19 @@ testing::cluster_options often_compacted() {
   return options;
 }
 
-change_result create(testing::cluster& nodes, std::size_t at) {
+change_result create(test_cluster& nodes, std::size_t at) {
   return nodes.await(nodes.ask<change_result>(nodes.node(at), create_partition()));
 }
 
-partition_status status_of(testing::cluster& nodes, std::size_t number, partition_id partition) {
-  return nodes.await(nodes.ask<node_status>(nodes.node(number), get_status{{partition}})).partitions.at(0);
-}
-
-operation_result join_of(testing::cluster& nodes, std::size_t number) {
+operation_result join_of(test_cluster& nodes, std::size_t number) {
   return nodes.await(nodes.ask<operation_result>(nodes.node(number), join{}));
 }
 
 /// Waits until the proposed entries are compacted.
-void fill(testing::cluster& nodes, partition_id partition) {
+void fill(test_cluster& nodes, partition_id partition) {
   for (auto i = 0; i < 60; ++i)
     nodes.propose_surely(partition, "put", "value " + std::to_string(i));
-  CAF_REQUIRE(status_of(nodes, nodes.leader_of(partition), partition).first > log_index{40});
+  CAF_REQUIRE(nodes.status_of(nodes.leader_of(partition), partition).first > log_index{40});
 }
 
 } // namespace
@@ -86,7 +84,7 @@ CAF_TEST(application data on partition 0 reaches a node that joins through a sna
   auto make = [&](caf::actor_system& system, std::size_t number) -> machine_handle {
     return spawn_vault(system, disks[number - 1], std::make_shared<vault_watch>());
   };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, zero);
   auto number = nodes.add_node();
@@ -100,7 +98,7 @@ CAF_TEST(application data on partition 0 reaches a node that joins through a sna
 
 CAF_TEST(the map and the roster reach a node that joins although no state machine exports partition 0) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, zero);
   auto number = nodes.add_node();
@@ -109,7 +107,7 @@ CAF_TEST(the map and the roster reach a node that joins although no state machin
   CAF_CHECK(create(nodes, number).code == status::success);
   // Its state machine lacks entries, so it gets no later ones, even after a restart.
   for (auto round = 0; round < 2; ++round) {
-    CAF_CHECK(status_of(nodes, number, zero).failure.find("lacks compacted entries of partition 0")
+    CAF_CHECK(nodes.status_of(number, zero).failure.find("lacks compacted entries of partition 0")
               != std::string::npos);
     auto read = nodes.await(nodes.ask<read_result>(nodes.node(number), read_barrier{zero, read_policy::follower}));
     CAF_CHECK(read.code == status::errored);
@@ -122,7 +120,7 @@ CAF_TEST(the map and the roster reach a node that joins although no state machin
 
 CAF_TEST(the last member with the data of partition 0 leaves only if it is stopped) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, zero);
   for (auto i = 0; i < 2; ++i) {
@@ -147,7 +145,7 @@ CAF_TEST(the last member with the data of partition 0 leaves only if it is stopp
 
 CAF_TEST(the map changes while the state machine does not answer for partition 0) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_mute(system); };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   auto leader = nodes.leader_of(zero);
   auto lost = nodes.propose_later(leader, zero, "put", "never applied");
@@ -168,7 +166,7 @@ CAF_TEST(a state machine gets the waiting entries of partition 0 when its slow e
   auto make = [&](caf::actor_system& system, std::size_t number) {
     return spawn_vault(system, std::make_shared<vault_disk>(), watches[number] = std::make_shared<vault_watch>());
   };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, zero);
   auto slow = nodes.leader_of(zero);
@@ -177,12 +175,12 @@ CAF_TEST(a state machine gets the waiting entries of partition 0 when its slow e
   auto listener = subscribe_to<replication_error>(nodes.node(slow), [errors](const auto&) { ++*errors; });
   auto number = nodes.add_node();
   CAF_REQUIRE(nodes.start(number).ok());
-  nodes.wait_until([&] { return status_of(nodes, slow, zero).load.machine_stalled && *errors > 0; },
+  nodes.wait_until([&] { return nodes.status_of(slow, zero).load.machine_stalled && *errors > 0; },
                    "the hang is reported");
   CAF_REQUIRE_EQUAL(join_of(nodes, number).reason, "");
   nodes.propose_surely(zero, "put", "waits"); // at the next leader
-  CAF_REQUIRE(status_of(nodes, slow, zero).load.machine_stalled);
-  nodes.wait_until([&] { return status_of(nodes, slow, zero).failure.empty(); }, "the state machine answers again");
+  CAF_REQUIRE(nodes.status_of(slow, zero).load.machine_stalled);
+  nodes.wait_until([&] { return nodes.status_of(slow, zero).failure.empty(); }, "the state machine answers again");
   nodes.check_replicas();
 }
 
@@ -193,7 +191,7 @@ CAF_TEST(the map changes although the state machines have ended) {
     machines.push_back(caf::actor_cast<caf::actor>(made.plain));
     return made;
   };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   nodes.leader_of(zero);
   for (auto& x : machines)
@@ -201,14 +199,14 @@ CAF_TEST(the map changes although the state machines have ended) {
   machines.clear();
   nodes.scheduler.run_for(1s);
   auto leader = nodes.leader_of(zero);
-  CAF_CHECK(status_of(nodes, leader, one).role == raft_role::failed);
-  CAF_CHECK(status_of(nodes, leader, zero).failure.find("has ended") != std::string::npos);
+  CAF_CHECK(nodes.status_of(leader, one).role == raft_role::failed);
+  CAF_CHECK(nodes.status_of(leader, zero).failure.find("has ended") != std::string::npos);
   CAF_CHECK(create(nodes, leader).code == status::success);
 }
 
 CAF_TEST(a joining node that cannot get a snapshot reports this at once) {
   auto make = [](caf::actor_system& system, std::size_t) { return spawn_keeper(system); };
-  testing::cluster nodes{make, often_compacted()};
+  test_cluster nodes{make, often_compacted()};
   nodes.start_all();
   fill(nodes, one);
   auto number = nodes.add_node();
@@ -223,7 +221,7 @@ CAF_TEST(a joining node that cannot get a snapshot reports this at once) {
 CAF_TEST(a joining node reports a failed export at once and joins when the export works again) {
   for (auto partition : {one, zero}) {
     auto watch = std::make_shared<vault_watch>();
-    testing::cluster nodes{vaults_with(watch), often_compacted()};
+    test_cluster nodes{vaults_with(watch), often_compacted()};
     nodes.start_all();
     fill(nodes, partition);
     watch->throw_at_export = true;
@@ -239,7 +237,7 @@ CAF_TEST(a joining node reports a failed export at once and joins when the expor
 
 CAF_TEST(a joining node does not wait for a snapshot from state machines that have all thrown) {
   auto watch = std::make_shared<vault_watch>();
-  testing::cluster nodes{vaults_with(watch), often_compacted()};
+  test_cluster nodes{vaults_with(watch), often_compacted()};
   nodes.start_all();
   fill(nodes, one);
   nodes.check_replicas();
@@ -253,7 +251,7 @@ CAF_TEST(a joining node does not wait for a snapshot from state machines that ha
   auto is_required = [](const peer_status& peer) { return peer.snapshot == snapshot_progress::snapshot_required; };
   auto leader_says_it = [&] {
     for (std::size_t each = 1; each < number; ++each)
-      if (std::ranges::any_of(status_of(nodes, each, one).peers, is_required))
+      if (std::ranges::any_of(nodes.status_of(each, one).peers, is_required))
         return true;
     return false;
   };

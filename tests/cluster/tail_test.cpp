@@ -5,8 +5,8 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/faulty_wal.hpp"
-#include "tests/cluster/vault_cluster.hpp"
+#include "tests/support/cluster/faulty_wal.hpp"
+#include "tests/support/cluster/vault_cluster.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -21,8 +21,7 @@ void usual_tail(raft_config& x) {
 }
 
 void await_compaction(vault_cluster& x, std::size_t number) {
-  x.nodes->wait_until([&] { return x.status_of(number).last < x.status_of(number).first + 40; },
-                      "the log is compacted");
+  x.wait_until([&] { return x.status_of(number).last < x.status_of(number).first + 40; }, "the log is compacted");
 }
 
 /// A state machine without exports. It reports its durable index while `reports` is true.
@@ -54,23 +53,23 @@ partition_status replica_of(testing::cluster& nodes) {
 
 CAF_TEST(a follower that was away briefly needs no snapshot even from a new leader) {
   for (auto changes_leader : {false, true}) {
-    vault_cluster x{1, usual_tail};
+    vault_cluster x{{.adjust = usual_tail}};
     x.propose(50);
-    auto leader = x.nodes->leader_of(p);
-    auto victim = x.follower();
+    auto leader = x.leader_of(p);
+    auto victim = cluster_test::next_node(x.leader_of(p));
     auto third = 6 - leader - victim;
-    x.nodes->crash(victim);
+    x.crash(victim);
     x.propose(100);
-    x.nodes->scheduler.run_for(10s);
+    x.scheduler.run_for(10s);
     CAF_CHECK(x.status_of(leader).compaction == compaction_obstacle::follower);
     CAF_CHECK(x.status_of(third).first > log_index{20}); // only the lacking entries stay
     CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 9s);
     CAF_CHECK(x.peer_of(leader, third).stalled_for == 0s);
     if (changes_leader) {
-      CAF_REQUIRE(x.nodes->call(leader, transfer_leadership{p, node_id{third}}).ok());
+      CAF_REQUIRE(x.call(leader, transfer_leadership{p, node_id{third}}).ok());
       x.propose(50);
     }
-    CAF_REQUIRE(x.nodes->start(victim).ok());
+    CAF_REQUIRE(x.start(victim).ok());
     x.check();
     CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 0u);
     for (auto number : {leader, third}) // without further writes
@@ -85,54 +84,54 @@ CAF_TEST(the tail ends at its size and after the grace) {
     [](raft_config& x) { usual_tail(x), x.log_tail_grace = 5s; },
   };
   for (const auto& adjust : limits) {
-    vault_cluster x{1, adjust};
+    vault_cluster x{{.adjust = adjust}};
     x.propose(1);
-    auto leader = x.nodes->leader_of(p);
-    auto victim = x.follower();
-    x.nodes->crash(victim);
+    auto leader = x.leader_of(p);
+    auto victim = cluster_test::next_node(x.leader_of(p));
+    x.crash(victim);
     x.propose(150);
     for (auto number : {leader, 6 - leader - victim})
       await_compaction(x, number);
-    CAF_REQUIRE(x.nodes->start(victim).ok());
+    CAF_REQUIRE(x.start(victim).ok());
     x.check();
     CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
   }
 }
 
 CAF_TEST(a follower behind a slow link needs one snapshot while writes go on) {
-  vault_cluster x{1, [](raft_config& config) {
-                    config.snapshot_bytes_per_second = 400;
-                    config.snapshot_sessions_max = 4;
-                    config.append_bytes_max = 500; // after the snapshot, the follower catches up in many steps
-                    config.inflight_messages_max = 1;
-                  }};
+  vault_cluster x{{.adjust = [](raft_config& config) {
+    config.snapshot_bytes_per_second = 400;
+    config.snapshot_sessions_max = 4;
+    config.append_bytes_max = 500; // after the snapshot, the follower catches up in many steps
+    config.inflight_messages_max = 1;
+  }}};
   auto victim = x.left_behind();
-  auto leader = x.nodes->leader_of(p);
-  x.nodes->network->heal();
-  x.nodes->network->set_faults({.delay_max = 10ms});
-  auto begun = x.nodes->now();
+  auto leader = x.leader_of(p);
+  x.network->heal();
+  x.network->set_faults({.delay_max = 10ms});
+  auto begun = x.now();
   auto was_held = false;
-  while (x.watches[victim - 1]->imports == 0 && x.nodes->now() < begun + 1min) {
+  while (x.watches[victim - 1]->imports == 0 && x.now() < begun + 1min) {
     x.propose(1);
     was_held = was_held || x.status_of(leader).compaction == compaction_obstacle::snapshot;
   }
   CAF_CHECK(was_held);
-  CAF_CHECK(x.nodes->now() - begun >= 1500ms); // the state has more than 700 bytes
+  CAF_CHECK(x.now() - begun >= 1500ms); // the state has more than 700 bytes
   x.propose(100);
   x.check();
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
 }
 
 CAF_TEST(a transfer that the log outgrows is abandoned with its cause and succeeds later) {
-  vault_cluster x{1, [](raft_config& config) {
-                    config.compact_every_bytes = 4000;
-                    config.snapshot_bytes_per_second = 200;
-                    config.snapshot_sessions_max = 2;
-                  }};
+  vault_cluster x{{.adjust = [](raft_config& config) {
+    config.compact_every_bytes = 4000;
+    config.snapshot_bytes_per_second = 200;
+    config.snapshot_sessions_max = 2;
+  }}};
   auto victim = x.left_behind();
-  auto leader = x.nodes->leader_of(p);
-  x.nodes->network->heal();
-  x.nodes->wait_until([&] { return x.peer_of(leader, victim).snapshot_bytes > 0; }, "the transfer begins");
+  auto leader = x.leader_of(p);
+  x.network->heal();
+  x.wait_until([&] { return x.peer_of(leader, victim).snapshot_bytes > 0; }, "the transfer begins");
   x.propose(100);
   CAF_CHECK(x.peer_of(leader, victim).problem.find("grows faster than the transfer") != std::string::npos);
   await_compaction(x, leader);
@@ -186,12 +185,12 @@ CAF_TEST(a node sends few snapshots at a time and names those that wait) {
 CAF_TEST(the leader names the side that refuses a snapshot) {
   vault_cluster x;
   auto victim = x.left_behind();
-  auto leader = x.nodes->leader_of(p);
+  auto leader = x.leader_of(p);
   auto says = [&](const char* text) {
-    x.nodes->wait_until([&] { return x.peer_of(leader, victim).problem.find(text) != std::string::npos; }, text);
+    x.wait_until([&] { return x.peer_of(leader, victim).problem.find(text) != std::string::npos; }, text);
   };
   x.watches[leader - 1]->mute_export = true;
-  x.nodes->network->heal();
+  x.network->heal();
   says("has not advanced for snapshot_step_timeout");
   CAF_CHECK(x.peer_of(leader, victim).stalled_for >= 1s);
   x.watches[leader - 1]->mute_export = false;
@@ -205,61 +204,61 @@ CAF_TEST(the leader names the side that refuses a snapshot) {
 }
 
 CAF_TEST(a replica with the smallest limits receives large entries and snapshots and passes them on) {
-  vault_cluster x{1, [](raft_config& config) {
-                    config.snapshot_chunk_bytes = 50'000;
-                    if (config.node_id != 3)
-                      return;
-                    config.payload_bytes_max = config.append_bytes_max = config.apply_bytes_max = 1;
-                    config.log_cache_bytes_max = config.inflight_bytes_max = config.inflight_messages_max = 1;
-                    config.wal_queue_entries_max = config.wal_queue_bytes_max = 1;
-                    config.wal_node_queue_entries_max = config.wal_node_queue_bytes_max = 1;
-                    config.undecided_proposals_max = config.undecided_bytes_max = 1;
-                    config.proposal_queue_entries_max = config.node_queue_entries_max = 1;
-                    config.proposal_queue_bytes_max = config.node_queue_bytes_max = 1;
-                    config.snapshot_chunk_bytes = 1000;
-                  }};
+  vault_cluster x{{.adjust = [](raft_config& config) {
+    config.snapshot_chunk_bytes = 50'000;
+    if (config.node_id != 3)
+      return;
+    config.payload_bytes_max = config.append_bytes_max = config.apply_bytes_max = 1;
+    config.log_cache_bytes_max = config.inflight_bytes_max = config.inflight_messages_max = 1;
+    config.wal_queue_entries_max = config.wal_queue_bytes_max = 1;
+    config.wal_node_queue_entries_max = config.wal_node_queue_bytes_max = 1;
+    config.undecided_proposals_max = config.undecided_bytes_max = 1;
+    config.proposal_queue_entries_max = config.node_queue_entries_max = 1;
+    config.proposal_queue_bytes_max = config.node_queue_bytes_max = 1;
+    config.snapshot_chunk_bytes = 1000;
+  }}};
   auto lead = [&](std::size_t number) {
-    auto moves = [&] { return x.nodes->call(x.nodes->leader_of(p), transfer_leadership{p, node_id{number}}).ok(); };
-    x.nodes->wait_until(moves, "the leadership moves");
+    auto moves = [&] { return x.call(x.leader_of(p), transfer_leadership{p, node_id{number}}).ok(); };
+    x.wait_until(moves, "the leadership moves");
   };
   auto write_large = [&](int count) {
     for (auto i = 0; i < count; ++i)
-      x.nodes->propose_surely(p, "put", std::to_string(++x.proposed) + std::string(5000, 'x'));
+      x.propose_surely(p, "put", std::to_string(++x.proposed) + std::string(5000, 'x'));
     for (auto i = 0; i < 3; ++i)
-      CAF_REQUIRE(x.nodes->call(1, propose{p, "open", std::string(5000, 'y'), false}).ok());
+      CAF_REQUIRE(x.call(1, propose{p, "open", std::string(5000, 'y'), false}).ok());
   };
   auto check = [&] {
-    x.nodes->check_replicas();
+    x.check_replicas();
     for (const auto& disk : x.disks)
       CAF_CHECK(disk->states[p].content == x.disks[0]->states[p].content);
   };
   lead(1);
   write_large(5);
   check();
-  x.nodes->isolate(3);
+  x.isolate(3);
   write_large(45);
-  x.nodes->heal();
+  x.heal();
   check();
   CAF_CHECK(x.watches[2]->imports > 0);
   CAF_CHECK_EQUAL(x.status_of(3).pending_tickets, 6u);
 
-  x.nodes->isolate(2);
+  x.isolate(2);
   write_large(45);
   lead(3);
-  x.nodes->heal();
+  x.heal();
   check();
   CAF_CHECK(x.watches[2]->exports > 0);
   CAF_CHECK_EQUAL(x.status_of(2).pending_tickets, 9u);
 }
 
 CAF_TEST(a leader without a majority reports the time without a commit) {
-  vault_cluster x{1, [](raft_config& config) { config.enable_check_quorum = false; }};
+  vault_cluster x{{.adjust = [](raft_config& config) { config.enable_check_quorum = false; }}};
   x.propose(1);
-  auto leader = x.nodes->leader_of(p);
-  x.nodes->scheduler.run_for(1min); // an idle time is no stall
-  x.nodes->isolate(leader);
-  x.nodes->ask<propose_result>(x.nodes->node(leader), propose{p, "put", "lost"});
-  x.nodes->scheduler.run_for(5s);
+  auto leader = x.leader_of(p);
+  x.scheduler.run_for(1min); // an idle time is no stall
+  x.isolate(leader);
+  x.ask<propose_result>(x.node(leader), propose{p, "put", "lost"});
+  x.scheduler.run_for(5s);
   auto stalled = x.status_of(leader).stalled_for;
   CAF_CHECK(stalled > 4s && stalled <= 5s);
 }

@@ -1,7 +1,7 @@
 /// Common includes of the tests of whole nodes. Include it after caf-test.
 #pragma once
 
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 namespace cluster_test {
 

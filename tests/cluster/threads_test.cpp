@@ -3,7 +3,8 @@
 
 #include "kommander/kommander.hpp"
 #include "kommander/testing/in_process_network.hpp"
-#include "tests/cluster/journal.hpp"
+#include "tests/support/cluster/journal.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #define CAF_SUITE cluster_threads
@@ -18,12 +19,6 @@ constexpr std::size_t nodes = 3;
 constexpr std::uint32_t partitions = 4;
 constexpr std::size_t proposals_per_partition = 2000;
 constexpr std::size_t in_flight = 64;
-
-struct threads_config : caf::actor_system_config {
-  threads_config() {
-    setup(*this);
-  }
-};
 
 /// An acknowledged entry.
 struct acknowledged {
@@ -140,7 +135,7 @@ private:
 
 /// Three nodes on real threads.
 struct fixture {
-  threads_config config;
+  test::plain_config config;
   caf::actor_system system{config};
   std::shared_ptr<in_process_network> network = in_process_network::make(1, true);
   std::vector<wal_factory> logs;

@@ -5,6 +5,8 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "tests/support/cluster/test_cluster.hpp"
+
 using namespace kommander;
 using namespace std::chrono_literals;
 
@@ -16,12 +18,6 @@ struct fixture {
   fixture() {
     nodes.start_all();
     nodes.leader_of(p);
-  }
-
-  static machine_handle idle_machine(caf::actor_system& system, std::size_t) {
-    return system.spawn([](state_machine::pointer) -> state_machine::behavior_type {
-      return {[](const apply_entries&) { return applied{}; }};
-    });
   }
 
   /// Fills the node with requests of another caller. The next one is refused until this caller ends.
@@ -42,7 +38,7 @@ struct fixture {
     CAF_CHECK(code() == after_timeout);
   }
 
-  testing::cluster nodes{idle_machine, testing::cluster_options{.nodes = 1}};
+  testing::cluster nodes{cluster_test::spawn_idle_machine, testing::cluster_options{.nodes = 1}};
 };
 
 } // namespace

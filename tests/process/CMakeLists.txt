@@ -1,10 +1,10 @@
 # Whole servers in processes of their own: they are the example server, so the examples must be built.
 if(NOT TARGET kommander-server)
-  message(STATUS "No process tests: they run kommander-server, which KOMMANDER_EXAMPLES=ON builds")
+  kommander_skip(process_servers "the process tests run kommander-server, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
 
-add_library(process_harness OBJECT harness/child.cpp harness/client.cpp harness/cluster.cpp harness/history.cpp
+add_library(process_harness OBJECT ../support/child.cpp harness/client.cpp harness/cluster.cpp harness/history.cpp
             harness/load.cpp harness/network.cpp harness/port.cpp harness/program.cpp harness/registers.cpp
             harness/silent_port.cpp harness/small_disk.cpp)
 target_link_libraries(process_harness PRIVATE kommander_flags PUBLIC kommander kommander_linearizability)
@@ -12,14 +12,14 @@ target_include_directories(process_harness PUBLIC "${PROJECT_SOURCE_DIR}")
 target_compile_definitions(process_harness PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>"
                            KOMMANDER_CTL="$<TARGET_FILE:kommanderctl>")
 kommander_compile_as(process_harness actor_test)
-kommander_compile_together(process_harness MOST 20)
+kommander_compile_together(process_harness MOST 20 ACROSS_FOLDERS)
 add_dependencies(process_harness kommander-server kommanderctl)
 
 kommander_tests(process_checker SOURCES history_test.cpp harness/history.cpp LINK kommander_flags)
-kommander_tests(process_links SOURCES links_test.cpp harness/child.cpp harness/network.cpp harness/port.cpp
+kommander_tests(process_links SOURCES links_test.cpp harness/network.cpp harness/port.cpp
                 LINK kommander_flags REAL_TIME)
 kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test.cpp pause_test.cpp crash_test.cpp
                 linearizability_test.cpp trouble_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 refusals_test.cpp recover_test.cpp backup_test.cpp page_test.cpp security_test.cpp
-                "${PROJECT_SOURCE_DIR}/tests/unit/net/certificates.cpp" placement_test.cpp discovery_test.cpp
+                "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
                 LINK process_harness kommander kommander_linearizability OpenSSL::SSL)

@@ -44,8 +44,8 @@ kommander::multicast_options own_group() {
   return x;
 }
 
-/// Returns true with a message if this machine does not deliver packets of a group to their sender.
-bool skipped() {
+/// Returns why this machine does not deliver packets of a group to their sender. Empty: it does.
+std::string multicast_problem() {
   auto socket = kommander::net::multicast_socket::open(own_group());
   auto problem = socket ? (*socket)->send("hello", true) : socket.error().message;
   auto comes_back = [&] {
@@ -54,9 +54,7 @@ bool skipped() {
   };
   if (problem.empty() && !eventually(comes_back))
     problem = "packets to the group do not come back";
-  if (!problem.empty())
-    CAF_MESSAGE("SKIPPED, for multicast does not work here: " << problem);
-  return !problem.empty();
+  return problem;
 }
 
 } // namespace
@@ -70,7 +68,7 @@ CAF_TEST(a server that knows a name joins through a member with its address) {
 }
 
 CAF_TEST(a server joins through a member that it hears) {
-  if (skipped())
+  if (skipped("multicast", multicast_problem()))
     return;
   auto group = own_group();
   cluster_options options{.partitions = 2};

@@ -17,14 +17,6 @@ namespace {
 constexpr std::uint64_t mib = std::uint64_t{1} << 20;
 constexpr const char* adapters[] = {"segment", "rocksdb", "sqlite"};
 
-bool is_skipped(const small_disk& disk) {
-  if (disk.available())
-    return false;
-  CAF_MESSAGE("SKIPPED: a small file system cannot be mounted here (" << disk.problem() << ")");
-  CAF_CHECK(!disk.problem().empty());
-  return true;
-}
-
 /// Appends an entry of `size` bytes.
 bool append(kommander::wal& log, std::uint64_t partition, std::uint64_t index, std::size_t size) {
   using namespace kommander;
@@ -41,7 +33,7 @@ CAF_TEST(a compaction within the reserve frees space without further writes) {
   for (std::string adapter : adapters) {
     CAF_MESSAGE(adapter);
     small_disk disk;
-    if (is_skipped(disk))
+    if (skipped("the right to mount", disk.problem()))
       return;
     auto factory = wal_by_name(adapter, disk.path() + "/wal");
     auto log = factory().value();
@@ -66,7 +58,7 @@ CAF_TEST(a server without a reserve continues by itself when its full disk has s
   for (std::string adapter : adapters) {
     CAF_MESSAGE(adapter);
     small_disk disk;
-    if (is_skipped(disk))
+    if (skipped("the right to mount", disk.problem()))
       return;
     auto options = patient_options(1);
     options.nodes = 1;

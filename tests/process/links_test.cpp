@@ -3,7 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/process/harness/child.hpp"
+#include "tests/process/harness/basics.hpp"
 #include "tests/process/harness/network.hpp"
 
 #include <arpa/inet.h>
@@ -59,19 +59,11 @@ private:
   descriptor socket_;
 };
 
-bool skipped(const network& net) {
-  if (net.problem().empty())
-    return false;
-  CAF_MESSAGE("SKIPPED: no networks can be made here (" << net.problem() << ")");
-  CAF_CHECK(!net.problem().empty());
-  return true;
-}
-
 } // namespace
 
 CAF_TEST(a link that is cut in one direction works in the other) {
   network net{3};
-  if (skipped(net))
+  if (skipped("network namespaces", net.problem()))
     return;
   talker x{net, 0};
   talker y{net, 1};
@@ -101,7 +93,7 @@ CAF_TEST(a link that is cut in one direction works in the other) {
 
 CAF_TEST(a slow link keeps the order and the delay) {
   network net{2};
-  if (skipped(net))
+  if (skipped("network namespaces", net.problem()))
     return;
   talker x{net, 0};
   talker y{net, 1};
@@ -119,7 +111,7 @@ CAF_TEST(a slow link keeps the order and the delay) {
 
 CAF_TEST(a slow link holds a limited number of frames) {
   network net{2};
-  if (skipped(net))
+  if (skipped("network namespaces", net.problem()))
     return;
   talker x{net, 0};
   talker y{net, 1};
@@ -140,7 +132,7 @@ CAF_TEST(a slow link holds a limited number of frames) {
 
 CAF_TEST(a narrow link takes time for each byte) {
   network net{2};
-  if (skipped(net))
+  if (skipped("network namespaces", net.problem()))
     return;
   talker x{net, 0};
   talker y{net, 1};
@@ -157,7 +149,7 @@ CAF_TEST(only the lossy link loses its share) {
   constexpr auto rounds = 10;
   constexpr auto frames = 100; // the receive buffer of a socket holds more than this
   network net{3};
-  if (skipped(net))
+  if (skipped("network namespaces", net.problem()))
     return;
   talker x{net, 0};
   talker y{net, 1};
@@ -186,7 +178,7 @@ CAF_TEST(the thread that creates a network reaches all nodes until its end) {
   auto outside = where();
   {
     network net{2};
-    if (skipped(net))
+    if (skipped("network namespaces", net.problem()))
       return;
     CAF_CHECK_NOT_EQUAL(where(), outside);
     talker x{net, 0};

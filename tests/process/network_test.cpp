@@ -23,11 +23,8 @@ namespace {
 template <class Test>
 void with_network(cluster_options options, Test test) {
   network net{options.nodes};
-  if (!net.problem().empty()) {
-    CAF_MESSAGE("SKIPPED: no networks can be made here (" << net.problem() << ")");
-    CAF_CHECK(!net.problem().empty());
+  if (skipped("network namespaces", net.problem()))
     return;
-  }
   options.net = &net;
   // The network has no other users.
   options.arguments.emplace_back("--allow-unauthenticated-cluster");

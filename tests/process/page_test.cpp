@@ -6,6 +6,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/process/harness/test.hpp"
+#include "tests/support/shell.hpp"
 
 #include <cstdio>
 #include <cstdlib>
@@ -21,7 +22,7 @@ namespace {
 /// Headless Chromium with one page. Messages of its DevTools protocol are JSON, and end with a zero byte.
 class browser {
 public:
-  browser(const scratch_folder& scratch, const std::string& address) {
+  browser(const temporary_directory& scratch, const std::string& address) {
     auto requests = scratch / "browser-requests";
     ::mkfifo(requests.c_str(), 0600);
     auto command = "timeout 100 chromium --headless --disable-gpu --disable-dev-shm-usage --no-first-run "
@@ -69,11 +70,8 @@ private:
 } // namespace
 
 CAF_TEST(the page drains a node and shows a killed leader and keeps the focus) {
-  if (std::system("command -v chromium >/dev/null 2>&1") != 0) {
-    CAF_MESSAGE("SKIPPED: chromium is not installed");
-    CAF_CHECK(true);
+  if (skipped(kommander::test::missing_program("chromium")))
     return;
-  }
   auto options = patient_options(1);
   std::vector ports{next_port(), next_port(), next_port()};
   options.security = [ports](std::size_t node) { return std::vector{"--http-port=" + std::to_string(ports.at(node))}; };

@@ -82,6 +82,8 @@ CAF_TEST(the last of three servers continues alone and the others return with em
     auto is_root = ::chown(servers.wal_path(survivor).c_str(), service, service) == 0;
     for (const auto& each : std::filesystem::directory_iterator{servers.wal_path(survivor)})
       is_root = ::chown(each.path().c_str(), service, service) == 0;
+    if (!is_root)
+      kommander::test::skip("the check of the owner of the files needs the right to change owners");
     auto done = recover(servers, {"--reason=two of three are lost"});
     struct stat file {};
     for (const auto& each : std::filesystem::directory_iterator{servers.wal_path(survivor)})

@@ -24,7 +24,7 @@ struct run {
 };
 
 /// Runs a server that must refuse to start.
-run run_server(const scratch_folder& scratch, std::vector<std::string> arguments, bool without_privilege = false) {
+run run_server(const temporary_directory& scratch, std::vector<std::string> arguments, bool without_privilege = false) {
   auto output = scratch / "refusal";
   std::filesystem::remove(output);
   child process{{std::move(arguments), output, without_privilege}};

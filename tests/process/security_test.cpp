@@ -9,8 +9,8 @@
 
 #include <csignal>
 
-#include "tests/unit/net/cluster/security.hpp"
 #include "tests/process/harness/test.hpp"
+#include "tests/unit/net/cluster/security.hpp"
 
 using namespace process_test;
 using kommander::test::certificate_office;
@@ -70,7 +70,7 @@ cluster_options with_certificates(const certificate_office& office) {
 } // namespace
 
 CAF_TEST(servers with a secret elect and write and refuse a server without it) {
-  scratch_folder files;
+  temporary_directory files;
   const std::string secret = "the secret of the servers has 32+";
   const std::string client_secret = "and this one is that of clients.";
   write_text(files / "secret", secret + "\n");

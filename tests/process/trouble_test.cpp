@@ -55,11 +55,8 @@ CAF_TEST(a port that accepts and never reads does not affect the others) {
 
 CAF_TEST(a node with a full disk does not stop the others and catches up when the disk has grown) {
   small_disk disk;
-  if (!disk.available()) {
-    CAF_MESSAGE("SKIPPED: a small file system cannot be mounted here (" << disk.problem() << ")");
-    CAF_CHECK(!disk.problem().empty());
+  if (skipped("the right to mount", disk.problem()))
     return;
-  }
   try {
     cluster servers;
     servers.wal_path(0) = disk.path() + "/wal";

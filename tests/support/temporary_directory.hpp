@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <string>
@@ -20,7 +21,7 @@ inline std::string make_directory(const std::string& name,
   return path;
 }
 
-/// A new, empty directory. The destructor removes it with its content.
+/// A new, empty directory. The destructor removes it with its content, unless KOMMANDER_KEEP is in the environment.
 class temporary_directory {
 public:
   /// `in_memory`: uses a file system in memory, if there is one. Its syncs are fast, for tests that open hundreds of
@@ -35,6 +36,10 @@ public:
   temporary_directory& operator=(const temporary_directory&) = delete;
 
   ~temporary_directory() {
+    if (is_kept_ || std::getenv("KOMMANDER_KEEP") != nullptr) {
+      std::fprintf(stderr, "kept: %s\n", path_.c_str());
+      return;
+    }
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
   }
@@ -48,8 +53,14 @@ public:
     return path_ + "/" + name;
   }
 
+  /// Lets the directory stay, as KOMMANDER_KEEP does.
+  void keep() noexcept {
+    is_kept_ = true;
+  }
+
 private:
   std::string path_;
+  bool is_kept_ = false;
 };
 
 } // namespace kommander::test

@@ -1,5 +1,5 @@
 set(kommander_virtual_time ON)
 
-# Limits without a test elsewhere. include/reference/limits.md names the test of each limit.
+# Limits without a test elsewhere. include/reference/limits/ names the test of each limit.
 kommander_tests(limits SOURCES requests_test.cpp cluster_test.cpp output_test.cpp
                 "${PROJECT_SOURCE_DIR}/examples/server/log_file.cpp" LINK cluster_fixture kommander)

@@ -1,11 +1,11 @@
-/// A running cluster in virtual time, and crowds of requests for it.
+/// The starting point of the tests of limits, and checks of their answers.
 #pragma once
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 namespace limits_test {
 
@@ -31,31 +31,6 @@ public:
     propose_surely(p, "first");
     leader = leader_of(p);
     follower = leader % nodes + 1;
-  }
-
-  /// Returns the answer of a node, also if it is a refusal.
-  template <class Request>
-  answer_of<Request> answer(std::size_t number, Request request) {
-    return await(ask<answer_of<Request>>(node(number), std::move(request)));
-  }
-
-  /// Sends `count` copies of a request. No virtual time passes.
-  template <class Request>
-  std::vector<pending_ptr<answer_of<Request>>> crowd(std::size_t number, std::size_t count, const Request& request) {
-    std::vector<pending_ptr<answer_of<Request>>> open;
-    for (std::size_t i = 0; i < count; ++i)
-      open.push_back(ask<answer_of<Request>>(node(number), request));
-    scheduler.settle();
-    return open;
-  }
-
-  /// Waits for all answers, and counts those with this status.
-  template <class Answer>
-  std::size_t count(const std::vector<pending_ptr<Answer>>& open, status code) {
-    std::size_t found = 0;
-    for (const auto& each : open)
-      found += await(each).code == code ? 1 : 0;
-    return found;
   }
 
   std::size_t leader = 0;

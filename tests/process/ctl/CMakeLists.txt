@@ -1,5 +1,5 @@
 if(NOT TARGET kommanderctl)
-  message(STATUS "No suite ctl: it runs kommanderctl, which KOMMANDER_EXAMPLES=ON builds")
+  kommander_skip(ctl "it runs kommanderctl, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
 kommander_tests(ctl SOURCES ctl_test.cpp usage_test.cpp LINK process_harness kommander SQLite::SQLite3)

@@ -15,7 +15,7 @@ namespace {
 
 finished_program run(std::vector<std::string> arguments) {
   arguments.insert(arguments.begin(), ctl_path());
-  auto result = run_program(scratch_folder{}, arguments);
+  auto result = run_program(temporary_directory{}, arguments);
   CAF_MESSAGE(result.output);
   return result;
 }
@@ -65,7 +65,7 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
 }
 
 CAF_TEST(commands for a stopped node create no log at a mistyped path) {
-  scratch_folder folder;
+  temporary_directory folder;
   std::filesystem::create_directories(folder / "n1/log");
   std::ofstream{folder / "n1/notes"} << "another file";
   for (const auto& path : {folder / "typo", folder / "n1"})
@@ -81,7 +81,7 @@ CAF_TEST(commands for a stopped node create no log at a mistyped path) {
 
 CAF_TEST(wrong values in the variables for TLS are refused) {
   auto with = [](const std::string& variable) {
-    return run_program(scratch_folder{}, {"/usr/bin/env", variable, ctl_path(), "status"});
+    return run_program(temporary_directory{}, {"/usr/bin/env", variable, ctl_path(), "status"});
   };
   auto tls = with("KOMMANDER_REQUIRE_TLS=flase");
   CAF_CHECK(tls.end == (ending{2, 0}) && tls.says("flase not in {true,false}"));
@@ -108,7 +108,7 @@ CAF_TEST(bash completes commands and options) {
   auto completed = [](const std::string& words) {
     auto script = R"(source <("$0" completion); COMP_WORDS=()" + words + R"(); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
 _kommanderctl; echo "${COMPREPLY[*]}")";
-    return run_program(scratch_folder{}, {"/bin/bash", "-c", script, ctl_path()}).output;
+    return run_program(temporary_directory{}, {"/bin/bash", "-c", script, ctl_path()}).output;
   };
   CAF_CHECK_EQUAL(completed("kommanderctl sta"), "status\n");
   CAF_CHECK_EQUAL(completed("kommanderctl split 1 --int"), "--into\n");

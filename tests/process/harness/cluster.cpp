@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "tests/unit/net/eventually.hpp"
+#include "tests/support/eventually.hpp"
 
 namespace process_test {
 

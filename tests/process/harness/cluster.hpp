@@ -1,7 +1,7 @@
 /// Cluster of server processes, and a client for tests.
 #pragma once
 
-#include "tests/process/harness/child.hpp"
+#include "tests/process/harness/basics.hpp"
 #include "tests/process/harness/load.hpp"
 #include "tests/process/harness/network.hpp"
 
@@ -102,7 +102,7 @@ public:
 
   [[nodiscard]] std::string output_of(std::size_t node) const;
 
-  [[nodiscard]] const scratch_folder& scratch() const noexcept {
+  [[nodiscard]] const temporary_directory& scratch() const noexcept {
     return scratch_;
   }
 
@@ -126,7 +126,7 @@ private:
   [[nodiscard]] std::string host_of(std::size_t node) const;
   [[nodiscard]] std::string file_of(std::size_t node, const std::string& what) const;
 
-  scratch_folder scratch_;
+  temporary_directory scratch_;
   cluster_options options_;
   std::vector<member> nodes_;
 };

@@ -4,7 +4,7 @@
 
 namespace process_test {
 
-finished_program run_program(const scratch_folder& scratch, std::vector<std::string> arguments) {
+finished_program run_program(const temporary_directory& scratch, std::vector<std::string> arguments) {
   auto output = scratch / "program-output";
   std::filesystem::remove(output);
   child process{{std::move(arguments), output}};

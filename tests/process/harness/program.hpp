@@ -20,7 +20,7 @@ struct finished_program {
 };
 
 /// Runs a program without a terminal, and waits for its end.
-finished_program run_program(const scratch_folder& scratch, std::vector<std::string> arguments);
+finished_program run_program(const temporary_directory& scratch, std::vector<std::string> arguments);
 
 /// Returns the command line of kommanderctl with the client ports of these nodes.
 std::vector<std::string> ctl_line(const cluster& servers, const std::set<std::size_t>& nodes,

@@ -10,7 +10,7 @@
 #include <cstring>
 #include <filesystem>
 
-#include "tests/process/harness/child.hpp"
+#include "tests/process/harness/basics.hpp"
 #include "tests/process/harness/port.hpp"
 #include "tests/support/temporary_directory.hpp"
 

@@ -1,5 +1,5 @@
 if(NOT TARGET kommander-server)
-  message(STATUS "No suite soak: it runs kommander-server, which KOMMANDER_EXAMPLES=ON builds")
+  kommander_skip(soak "it runs kommander-server, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
 kommander_tests(soak SOURCES soak_test.cpp checks_test.cpp account.cpp events.cpp handbook.cpp life.cpp load.cpp

@@ -78,8 +78,8 @@ std::vector<life::event> life::round() {
 }
 
 void life::go_through(const event& next) {
-  if (!next.obstacle.empty())
-    return watch_.say("SKIPPED: " + next.name + " (" + next.obstacle + ")");
+  if (process_test::skipped("more rights for the event \"" + next.name + "\"", next.obstacle))
+    return;
   watch_.say(next.name);
   (this->*next.happen)();
   steps_.await_health();

@@ -3,6 +3,7 @@
 kommander_tests(formats SOURCES formats_test.cpp READS_CHECKOUT)
 
 if(NOT TARGET kommander-server)
+  kommander_skip(upgrade "it runs kommander-server, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
 set(next "${CMAKE_CURRENT_BINARY_DIR}/next")

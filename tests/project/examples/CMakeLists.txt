@@ -15,7 +15,7 @@ kommander_tests(reference_examples SOURCES reference_test.cpp "${reference_examp
 target_include_directories(test-reference_examples PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 
 if(NOT TARGET kommander-server)
-  message(STATUS "No suite server_program: it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
+  kommander_skip(server_program "it runs the examples, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
 kommander_tests(server_program SOURCES program_test.cpp LINK kommander_flags REAL_TIME)

@@ -2,9 +2,7 @@
 #define CAF_SUITE server_program
 #include <caf/test/unit_test.hpp>
 
-#include <netinet/in.h>
 #include <signal.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,33 +14,17 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/ports.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+
 namespace fs = std::filesystem;
 
 namespace {
 
-/// Folder that is removed at the end of the test.
-class scratch {
-public:
-  scratch() : dir_{fs::temp_directory_path() / ("kommander-programs-" + std::to_string(getpid()))} {
-    fs::remove_all(dir_);
-    fs::create_directories(dir_);
-  }
-
-  ~scratch() {
-    std::error_code ignored;
-    fs::remove_all(dir_, ignored);
-  }
-
-  scratch(const scratch&) = delete;
-  scratch& operator=(const scratch&) = delete;
-
-  [[nodiscard]] std::string path(const std::string& name) const {
-    return (dir_ / name).string();
-  }
-
-private:
-  fs::path dir_;
-};
+using kommander::test::free_port;
+using kommander::test::read_file;
+using kommander::test::temporary_directory;
 
 /// Running program. The test reads both of its outputs line by line. It ends with this object.
 class program {
@@ -150,26 +132,8 @@ std::size_t lines_in(const std::string& path) {
   return count;
 }
 
-/// Returns an unused port.
-int free_port() {
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  auto socket = ::socket(AF_INET, SOCK_STREAM, 0);
-  CAF_REQUIRE_EQUAL(bind(socket, reinterpret_cast<sockaddr*>(&address), size), 0);
-  CAF_REQUIRE_EQUAL(getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size), 0);
-  close(socket);
-  return ntohs(address.sin_port);
-}
-
-std::string content_of(const std::string& path) {
-  std::ifstream in{path};
-  return {std::istreambuf_iterator<char>{in}, {}};
-}
-
 /// Returns the command line of a single server with short timeouts, its log in `dir`, and additional arguments.
-std::vector<std::string> server_words(const scratch& dir, const std::string& client_port,
+std::vector<std::string> server_words(const temporary_directory& dir, const std::string& client_port,
                                       const std::vector<std::string>& more = {}) {
   std::vector<std::string> words{"kommander-server",
                                  "--raft-nodename",
@@ -177,9 +141,9 @@ std::vector<std::string> server_words(const scratch& dir, const std::string& cli
                                  "--client-port",
                                  client_port,
                                  "--wal-path",
-                                 dir.path("log"),
+                                 dir / "log",
                                  "--apply-log",
-                                 dir.path("applied"),
+                                 dir / "applied",
                                  "--heartbeat-interval",
                                  "50",
                                  "--check-leader-interval",
@@ -193,19 +157,20 @@ std::vector<std::string> server_words(const scratch& dir, const std::string& cli
 }
 
 /// Returns true if the server at `port` acknowledges `count` lines.
-bool takes_lines(const scratch& dir, const std::string& port, int count, const std::string& partitions = "1") {
-  std::ofstream input{dir.path("input")};
+bool takes_lines(const temporary_directory& dir, const std::string& port, int count,
+                 const std::string& partitions = "1") {
+  std::ofstream input{dir / "input"};
   for (auto i = 0; i < count; ++i)
     input << "line " << i << '\n';
   input.close();
-  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--partitions", partitions, dir.path("input")}};
+  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--partitions", partitions, dir / "input"}};
   client.rest();
   return client.wait() == 0;
 }
 
-std::size_t applied_lines(const scratch& dir) {
+std::size_t applied_lines(const temporary_directory& dir) {
   std::size_t sum = 0;
-  for (const auto& x : fs::directory_iterator{dir.path("applied")})
+  for (const auto& x : fs::directory_iterator{dir / "applied"})
     sum += lines_in(x.path());
   return sum;
 }
@@ -244,22 +209,22 @@ CAF_TEST(a server that cannot create its log names the path and ends with status
 }
 
 CAF_TEST(a server accepts lines from a client and stops cleanly after a signal) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
-  program server{{"kommander-server", "--raft-nodename", "n1", "--client-port", port, "--wal-path", dir.path("log"),
-                  "--apply-log", dir.path("applied"), "--digest-file", dir.path("digest"), "--heartbeat-interval", "50",
+  program server{{"kommander-server", "--raft-nodename", "n1", "--client-port", port, "--wal-path", dir / "log",
+                  "--apply-log", dir / "applied", "--digest-file", dir / "digest", "--heartbeat-interval", "50",
                   "--check-leader-interval", "25", "--start-election-timeout", "100", "--end-election-timeout", "200"}};
   server.read_until("n1 is up");
-  std::ofstream{dir.path("input")} << "one\ntwo\nthree\n";
-  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--acks", dir.path("acks"), dir.path("input")}};
+  std::ofstream{dir / "input"} << "one\ntwo\nthree\n";
+  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--acks", dir / "acks", dir / "input"}};
   CAF_CHECK_NOT_EQUAL(client.rest().find("replicated 3 lines"), std::string::npos);
   CAF_CHECK_EQUAL(client.wait(), 0);
-  CAF_CHECK_EQUAL(lines_in(dir.path("acks")), 3u);
-  CAF_CHECK_EQUAL(lines_in(dir.path("applied/partition-1.log")), 3u);
+  CAF_CHECK_EQUAL(lines_in(dir / "acks"), 3u);
+  CAF_CHECK_EQUAL(lines_in(dir / "applied/partition-1.log"), 3u);
   server.send(SIGTERM);
   CAF_CHECK_NOT_EQUAL(server.rest().find("n1 has stopped"), std::string::npos);
   CAF_CHECK_EQUAL(server.wait(), 0);
-  CAF_CHECK_EQUAL(lines_in(dir.path("digest")), 1u);
+  CAF_CHECK_EQUAL(lines_in(dir / "digest"), 1u);
 }
 
 CAF_TEST(a client without a node shows the format of one) {
@@ -271,7 +236,7 @@ CAF_TEST(a client without a node shows the format of one) {
 // -- what surrounds a server -----------------------------------------------------------------------------------------
 
 CAF_TEST(a server continues when its output has no reader) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
   program server{server_words(dir, port)};
   server.read_until("n1 is up");
@@ -284,7 +249,7 @@ CAF_TEST(a server continues when its output has no reader) {
 }
 
 CAF_TEST(a server ends after a signal although its output is a full pipe from the start) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
   program server{server_words(dir, port), R"(head -c 65536 /dev/zero; exec "$@")"}; // the size of a pipe on Linux
   CAF_CHECK(takes_lines(dir, port, 10));
@@ -293,7 +258,7 @@ CAF_TEST(a server ends after a signal although its output is a full pipe from th
 }
 
 CAF_TEST(a server with closed standard streams writes no output into its files) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
   for (auto start = 0; start < 2; ++start) { // the second server reads the log of the first one
     program server{server_words(dir, port, {"--log-level", "trace"}), R"(exec "$@" <&- >&- 2>&-)"};
@@ -306,34 +271,34 @@ CAF_TEST(a server with closed standard streams writes no output into its files) 
 }
 
 CAF_TEST(a hangup opens the log file again) {
-  scratch dir;
-  program server{server_words(dir, "0", {"--log-file", dir.path("server.log")})};
+  temporary_directory dir;
+  program server{server_words(dir, "0", {"--log-file", dir / "server.log"})};
   server.read_until("n1 is up");
-  fs::rename(dir.path("server.log"), dir.path("server.log.1"));
+  fs::rename(dir / "server.log", dir / "server.log.1");
   server.send(SIGHUP);
   server.send(SIGTERM); // the signal with the lower number arrives first
   CAF_CHECK_EQUAL(server.wait(), 0);
-  auto later = content_of(dir.path("server.log"));
+  auto later = read_file(dir / "server.log");
   CAF_CHECK_NOT_EQUAL(later.find("reopened the log file"), std::string::npos);
   // A thread writes the lines, so the first ones may also be in the new file.
-  CAF_CHECK_NOT_EQUAL((content_of(dir.path("server.log.1")) + later).find("node n1"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL((read_file(dir / "server.log.1") + later).find("node n1"), std::string::npos);
 }
 
 CAF_TEST(a log file that cannot be opened again stays in use) {
-  scratch dir;
-  program server{server_words(dir, "0", {"--log-file", dir.path("server.log")})};
+  temporary_directory dir;
+  program server{server_words(dir, "0", {"--log-file", dir / "server.log"})};
   server.read_until("n1 is up");
-  fs::rename(dir.path("server.log"), dir.path("server.log.1"));
-  fs::create_directory(dir.path("server.log"));
+  fs::rename(dir / "server.log", dir / "server.log.1");
+  fs::create_directory(dir / "server.log");
   server.send(SIGHUP);
   server.send(SIGTERM);
   CAF_CHECK_EQUAL(server.wait(), 0);
-  CAF_CHECK_NOT_EQUAL(content_of(dir.path("server.log.1")).find("Is a directory"), std::string::npos);
+  CAF_CHECK_NOT_EQUAL(read_file(dir / "server.log.1").find("Is a directory"), std::string::npos);
 }
 
 CAF_TEST(a server refuses a folder as log file and continues if the disk of its log file is full) {
-  scratch dir;
-  program wrong{server_words(dir, "0", {"--log-file", dir.path("")})};
+  temporary_directory dir;
+  program wrong{server_words(dir, "0", {"--log-file", dir / ""})};
   CAF_CHECK_NOT_EQUAL(wrong.rest().find("Is a directory"), std::string::npos);
   CAF_CHECK_EQUAL(wrong.wait(), 2);
   auto port = std::to_string(free_port());
@@ -345,7 +310,7 @@ CAF_TEST(a server refuses a folder as log file and continues if the disk of its 
 }
 
 CAF_TEST(a server with few file descriptors runs many partitions) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
   program server{server_words(dir, port, {"--initial-cluster-partitions", "100"}), R"(ulimit -n 64; exec "$@")"};
   server.read_until("the limit of open files is 64");
@@ -357,9 +322,9 @@ CAF_TEST(a server with few file descriptors runs many partitions) {
 }
 
 CAF_TEST(an apply log that cannot be written is logged once while other partitions continue) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
-  fs::create_directories(dir.path("applied/partition-1.log"));
+  fs::create_directories(dir / "applied/partition-1.log");
   program server{server_words(dir, port, {"--initial-cluster-partitions", "2"})};
   server.read_until("n1 is up");
   program waiting{{"kommanderctl", "--node", "127.0.0.1:" + port, "propose", "1", "Said", "one"}};
@@ -372,15 +337,15 @@ CAF_TEST(an apply log that cannot be written is logged once while other partitio
 }
 
 CAF_TEST(entries wait for an apply log that cannot be written and none is lost) {
-  scratch dir;
+  temporary_directory dir;
   auto port = std::to_string(free_port());
-  fs::create_directories(dir.path("applied/partition-1.log"));
+  fs::create_directories(dir / "applied/partition-1.log");
   program server{server_words(dir, port)};
   server.read_until("n1 is up");
-  std::ofstream{dir.path("input")} << "one\ntwo\n";
-  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--patience", "60", dir.path("input")}};
+  std::ofstream{dir / "input"} << "one\ntwo\n";
+  program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--patience", "60", dir / "input"}};
   server.read_until("Entries wait until the files can be written");
-  fs::remove(dir.path("applied/partition-1.log"));
+  fs::remove(dir / "applied/partition-1.log");
   server.read_until("can be written again");
   client.rest();
   CAF_CHECK_EQUAL(client.wait(), 0);

@@ -1,4 +1,4 @@
-/// Rules that each script must obey, independent of its expected output. They are checked from the actions of the cores
+/// Rules that each story must obey, independent of its expected output. They are checked from the actions of the cores
 /// and the content of the disks (design rules 1, 3, 7 and 8). Free of CAF.
 #pragma once
 

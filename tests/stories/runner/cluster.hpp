@@ -1,4 +1,4 @@
-/// Cluster of cores under the full control of a script. All events need a command, except that writes, applies and
+/// Cluster of cores under the full control of a story. All events need a command, except that writes, applies and
 /// reads complete at once unless they are held. Free of CAF.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Compaction and snapshots of a script's cluster.
+// Compaction and snapshots of a story's cluster.
 #include "tests/stories/runner/cluster.hpp"
 #include "tests/stories/runner/text.hpp"
 

@@ -1,4 +1,4 @@
-/// Commands of scripts; see tests/README.md. Free of CAF.
+/// Commands of stories; see tests/stories/commands.md. Free of CAF.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace kommander::stories {
 
-/// Carries out one command on `target` and returns the lines of its output. An invalid command throws `script_error`.
+/// Carries out one command on `target` and returns the lines of its output. An invalid command throws `story_error`.
 std::vector<std::string> run_command(cluster& target, std::string_view line);
 
 } // namespace kommander::stories

@@ -26,14 +26,14 @@ void disk::write(const pending_write& pending) {
     take_over(*pending.install);
   if (pending.truncate_from) {
     if (pending.truncate_from <= boundary.index)
-      throw script_error("a write cuts the log at " + to_string(pending.truncate_from) + ", which is compacted");
+      throw story_error("a write cuts the log at " + to_string(pending.truncate_from) + ", which is compacted");
     cut(pending.truncate_from);
     if (damaged_at >= pending.truncate_from)
       damaged_at = log_index{};
   }
   for (const auto& y : pending.entries) {
     if (y.index != last() + 1)
-      throw script_error("a write puts entry " + to_string(y.index) + " after " + to_string(last()));
+      throw story_error("a write puts entry " + to_string(y.index) + " after " + to_string(last()));
     entries.push_back(y);
   }
   if (pending.state)
@@ -59,7 +59,7 @@ void disk::compact(const log_position& to) {
   if (to.index <= boundary.index)
     return;
   if (!holds(to))
-    throw script_error("a disk is to be compacted up to " + to_text(to) + ", which it does not hold");
+    throw story_error("a disk is to be compacted up to " + to_text(to) + ", which it does not hold");
   for (; boundary.index < to.index; boundary.index = boundary.index + 1) {
     if (entries.front().kind == entry_kind::config)
       compacted_config = entries.front();

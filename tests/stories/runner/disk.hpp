@@ -1,4 +1,4 @@
-/// Durable content of a node's disk in a script. Free of CAF.
+/// Durable content of a node's disk in a story. Free of CAF.
 #pragma once
 
 #include <vector>
@@ -38,7 +38,7 @@ public:
   /// True if the log contains this entry, or has compacted it.
   [[nodiscard]] bool holds(const log_position& position) const noexcept;
 
-  /// Makes a write durable. Throws `script_error` if it would leave a hole or remove compacted entries.
+  /// Makes a write durable. Throws `story_error` if it would leave a hole or remove compacted entries.
   void write(const pending_write& pending);
 
   /// Compacts the entries up to `to`, which must be on the disk.

@@ -1,4 +1,4 @@
-/// State machine of a node in a script. Its state is the list of all applied entries, and is as durable as the log. It
+/// State machine of a node in a story. Its state is the list of all applied entries, and is as durable as the log. It
 /// also exports and imports snapshots. Free of CAF.
 #pragma once
 

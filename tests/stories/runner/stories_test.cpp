@@ -10,16 +10,14 @@
 #include <iterator>
 
 #include "tests/stories/runner/story.hpp"
+#include "tests/support/text.hpp"
 
 namespace {
 
 using namespace kommander::stories;
 namespace fs = std::filesystem;
 
-std::string read_file(const fs::path& path) {
-  std::ifstream in{path, std::ios::binary};
-  return {std::istreambuf_iterator<char>{in}, {}};
-}
+using kommander::test::read_file;
 
 /// "first_election.story" is the test "first election".
 std::string test_name(const fs::path& path) {
@@ -80,7 +78,7 @@ CAF_TEST(a transcript that differs is shown with file and line and both sides) {
   CAF_CHECK_EQUAL(outcome.violations, 0u);
 }
 
-CAF_TEST(a command that makes no sense fails the script even if the transcript expects it) {
+CAF_TEST(a command that makes no sense fails the story even if the transcript expects it) {
   auto outcome = run_story("x.story", "# Wrong.\n> dance\n  ?? there is no command dance\n");
   CAF_CHECK(outcome.differences.empty());
   CAF_CHECK_EQUAL(outcome.violations, 1u);

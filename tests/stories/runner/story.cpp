@@ -28,7 +28,7 @@ lines execute(cluster& target, const std::string& command) {
   };
   try {
     return run_command(target, command);
-  } catch (const script_error& e) {
+  } catch (const story_error& e) {
     return with_transcript(std::string{"  ?? "} + e.what());
   } catch (const std::exception& e) {
     return with_transcript(std::string{"  !! exception: "} + e.what());

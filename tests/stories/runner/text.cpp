@@ -188,7 +188,7 @@ public:
   std::string take(const std::string& name) {
     auto i = fields_.find(name);
     if (i == fields_.end())
-      throw script_error("this message needs " + name + "=…");
+      throw story_error("this message needs " + name + "=…");
     auto result = i->second;
     fields_.erase(i);
     return result;
@@ -198,7 +198,7 @@ public:
   bool take_verdict() {
     auto granted = take_flag("granted");
     if (take_flag("refused") == granted)
-      throw script_error("this message needs either granted or refused");
+      throw story_error("this message needs either granted or refused");
     return granted;
   }
 
@@ -208,7 +208,7 @@ public:
 
   void expect_empty() const {
     if (!fields_.empty())
-      throw script_error("this message has no field " + fields_.begin()->first);
+      throw story_error("this message has no field " + fields_.begin()->first);
   }
 
 private:
@@ -223,7 +223,7 @@ std::vector<entry> entries_of(std::string_view text) {
     auto words = split_words(text.substr(0, comma));
     text.remove_prefix(comma == std::string_view::npos ? text.size() : comma + 1);
     if (words.size() != 2)
-      throw script_error("an entry is written index/term payload");
+      throw story_error("an entry is written index/term payload");
     auto position = position_of(words[0]);
     entry x{position.index, position.term, {}, entry_kind::command, {}, {}};
     if (words[1] == "noop")
@@ -290,7 +290,7 @@ raft_message_body body_of(const std::string& kind, field_map& fields) {
     auto request = fields.take_number("request");
     return read_index_reply{request, log_index{fields.take_number("index")}};
   }
-  throw script_error("there is no message of kind " + kind);
+  throw story_error("there is no message of kind " + kind);
 }
 
 } // namespace
@@ -366,7 +366,7 @@ std::vector<std::string> split_words(std::string_view line) {
     line.remove_prefix(begin);
     auto end = line.front() == '[' ? line.find(']') : line.find(' ');
     if (line.front() == '[' && end == std::string_view::npos)
-      throw script_error("a bracket is not closed");
+      throw story_error("a bracket is not closed");
     end = line.front() == '[' ? end + 1 : std::min(end, line.size());
     result.emplace_back(line.substr(0, end));
     line.remove_prefix(end);
@@ -377,7 +377,7 @@ std::uint64_t number_of(std::string_view text, std::string_view what) {
   std::uint64_t result = 0;
   auto [end, code] = std::from_chars(text.data(), text.data() + text.size(), result);
   if (code != std::errc{} || end != text.data() + text.size())
-    throw script_error(std::string{what} + " must be a number, not \"" + std::string{text} + "\"");
+    throw story_error(std::string{what} + " must be a number, not \"" + std::string{text} + "\"");
   return result;
 }
 
@@ -392,7 +392,7 @@ duration time_of(std::string_view text) {
 log_position position_of(std::string_view text) {
   auto slash = text.find('/');
   if (slash == std::string_view::npos)
-    throw script_error("a position is written index/term, not \"" + std::string{text} + "\"");
+    throw story_error("a position is written index/term, not \"" + std::string{text} + "\"");
   return {log_index{number_of(text.substr(0, slash), "an index")},
           raft_term{number_of(text.substr(slash + 1), "a term")}};
 }
@@ -400,7 +400,7 @@ log_position position_of(std::string_view text) {
 std::pair<node_id, node_id> link_of(std::string_view text) {
   auto arrow = text.find("->");
   if (arrow == std::string_view::npos)
-    throw script_error("a link is written from->to, not \"" + std::string{text} + "\"");
+    throw story_error("a link is written from->to, not \"" + std::string{text} + "\"");
   return {node_id{number_of(text.substr(0, arrow), "a node")}, node_id{number_of(text.substr(arrow + 2), "a node")}};
 }
 
@@ -417,7 +417,7 @@ entry preset_entry(log_index index, raft_term term) {
 
 raft_message message_of(const std::vector<std::string>& words, partition_id partition) {
   if (words.size() < 2)
-    throw script_error("a message is written from->to kind term=… fields");
+    throw story_error("a message is written from->to kind term=… fields");
   field_map fields{words};
   auto [from, to] = link_of(words[0]);
   if (fields.has("partition"))

@@ -1,4 +1,4 @@
-/// Compact text form of entries and messages in scripts, for output and input. Free of CAF.
+/// Compact text form of entries and messages in stories, for output and input. Free of CAF.
 #pragma once
 
 #include <stdexcept>
@@ -11,8 +11,8 @@
 
 namespace kommander::stories {
 
-/// Error in a line of a script.
-class script_error : public std::runtime_error {
+/// Error in a line of a story.
+class story_error : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
 };

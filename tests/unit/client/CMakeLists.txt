@@ -1,4 +1,4 @@
 # The client's core against partitions that the tests keep in memory.
 kommander_tests(client_core SOURCES routing_table_test.cpp client_sessions_test.cpp client_core_test.cpp client_sim_test.cpp
                 LINK kommander_core)
-kommander_tests(client_actor SOURCES client_actor_test.cpp LINK keyed_fixture kommander)
+kommander_tests(client_actor SOURCES client_actor_test.cpp LINK cluster_fixture kommander)

@@ -1,5 +1,5 @@
 /// Clients of clusters in virtual time, while partitions split and merge and nodes restart.
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 #include <algorithm>
 #include <random>
@@ -22,52 +22,52 @@ using write_answer = pending_ptr<client_write_result>;
 /// A cluster, and a client in the same process.
 class client_of_cluster {
 public:
-  explicit client_of_cluster(keyed_cluster::options how, client_config config = {}) : x{std::move(how)} {
+  explicit client_of_cluster(testing::cluster_options how, client_config config = {}) : x{std::move(how)} {
     for (std::size_t i = 1; i <= 3; ++i)
       config.nodes.push_back(node(i));
     config.seed = 7;
-    auto started = spawn_client(*x.nodes->system, config);
+    auto started = spawn_client(*x.system, config);
     CAF_REQUIRE(started.ok());
     client = *started;
   }
 
   ~client_of_cluster() {
     caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
-    x.nodes->scheduler.settle();
+    x.scheduler.settle();
   }
 
   [[nodiscard]] client_node node(std::size_t number) const {
     client_node result;
     result.id = node_id{number};
-    result.local = x.nodes->node(number);
+    result.local = x.node(number);
     return result;
   }
 
   /// Starts a stopped node, and gives its handle to the client.
   void start(std::size_t number) {
-    CAF_REQUIRE(x.nodes->start(number).ok());
+    CAF_REQUIRE(x.start(number).ok());
     caf::anon_send(client, node(number));
   }
 
   write_answer write_later(const std::string& key, const std::string& word, std::chrono::milliseconds timeout = 30s) {
     client_write what{key, "put", bytes::copy(key + "=" + word)};
     what.timeout = timeout;
-    return x.nodes->ask<client_write_result>(client, what);
+    return x.ask<client_write_result>(client, what);
   }
 
   client_write_result write(const std::string& key, const std::string& word) {
-    return x.nodes->await(write_later(key, word));
+    return x.await(write_later(key, word));
   }
 
   client_read_result read(const std::string& key, read_policy policy) {
-    return x.nodes->await(x.nodes->ask<client_read_result>(client, client_read{key, policy}));
+    return x.await(x.ask<client_read_result>(client, client_read{key, policy}));
   }
 
   /// Returns how many times `word` was written to `key`, in all partitions.
   std::size_t times(const std::string& key, const std::string& word) {
     auto known = x.map();
     std::ptrdiff_t sum = 0;
-    for (const auto& [partition, state] : x.disks[x.nodes->up().front() - 1]->states) {
+    for (const auto& [partition, state] : x.disks[x.up().front() - 1]->states) {
       const auto* info = known.find(partition);
       if (info == nullptr || info->state == partition_state::removed)
         continue;
@@ -88,7 +88,7 @@ std::string key_of(std::size_t i) {
 } // namespace
 
 CAF_TEST(a client writes each key to its partition) {
-  client_of_cluster all{{.seed = 1, .partitions = 4, .adjust = {}}};
+  client_of_cluster all{{.partitions = 4, .seed = 1}};
   auto map = all.x.map();
   for (std::size_t i = 0; i < 40; ++i) {
     auto answer = all.write(key_of(i), "w");
@@ -100,12 +100,12 @@ CAF_TEST(a client writes each key to its partition) {
   all.x.check();
   for (std::size_t i = 0; i < 40; ++i)
     CAF_CHECK_EQUAL(all.times(key_of(i), "w"), 1u);
-  auto known = all.x.nodes->await(all.x.nodes->ask<partition_map>(all.client, get_partition_map{}));
+  auto known = all.x.await(all.x.ask<partition_map>(all.client, get_partition_map{}));
   CAF_CHECK(known == map);
 }
 
 CAF_TEST(a client reads each key from its partition) {
-  client_of_cluster all{{.seed = 2, .partitions = 2, .adjust = {}}};
+  client_of_cluster all{{.partitions = 2, .seed = 2}};
   for (std::size_t i = 0; i < 10; ++i) {
     CAF_REQUIRE(all.write(key_of(i), "w").result.code == status::success);
     auto owner = all.x.map().route(route_key(key_of(i)))->id;
@@ -116,25 +116,25 @@ CAF_TEST(a client reads each key from its partition) {
       auto& keys = all.x.disks.at(answer.node.value() - 1)->states[owner].keys;
       CAF_CHECK(keys[key_of(i)] == std::vector<std::string>{"w"});
       if (policy == read_policy::leader)
-        CAF_CHECK_EQUAL(answer.node.value(), all.x.nodes->leader_of(owner));
+        CAF_CHECK_EQUAL(answer.node.value(), all.x.leader_of(owner));
     }
   }
 }
 
 CAF_TEST(many writes at once are each applied once) {
-  client_of_cluster all{{.seed = 3, .partitions = 2, .adjust = {}}};
+  client_of_cluster all{{.partitions = 2, .seed = 3}};
   std::vector<write_answer> answers;
   for (std::size_t i = 0; i < 1000; ++i)
     answers.push_back(all.write_later(key_of(i % 50), std::to_string(i)));
   for (const auto& y : answers)
-    CAF_REQUIRE(all.x.nodes->await(y).result.code == status::success);
+    CAF_REQUIRE(all.x.await(y).result.code == status::success);
   all.x.check();
   for (std::size_t i = 0; i < 1000; ++i)
     CAF_REQUIRE_EQUAL(all.times(key_of(i % 50), std::to_string(i)), 1u);
 }
 
 CAF_TEST(a client follows keys that move) {
-  client_of_cluster all{{.seed = 4, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 4}};
   for (std::size_t i = 0; i < 20; ++i)
     CAF_REQUIRE(all.write(key_of(i), "before").result.code == status::success);
   CAF_CHECK(all.x.change_and_await(split_partition(p1)).code == status::success);
@@ -158,14 +158,14 @@ CAF_TEST(a client follows keys that move) {
 }
 
 CAF_TEST(a client continues after the loss of a leader) {
-  client_of_cluster all{{.seed = 5, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 5}};
   CAF_REQUIRE(all.write("a/x", "0").result.code == status::success);
   for (std::size_t i = 1; i <= 6; ++i) {
-    auto leader = all.x.nodes->leader_of(p1);
+    auto leader = all.x.leader_of(p1);
     auto answer = all.write_later("a/x", std::to_string(i));
-    all.x.nodes->scheduler.run_for(std::chrono::milliseconds{i % 3});
-    all.x.nodes->crash(leader);
-    CAF_REQUIRE(all.x.nodes->await(answer).result.code == status::success);
+    all.x.scheduler.run_for(std::chrono::milliseconds{i % 3});
+    all.x.crash(leader);
+    CAF_REQUIRE(all.x.await(answer).result.code == status::success);
     all.start(leader);
   }
   all.x.check();
@@ -174,16 +174,16 @@ CAF_TEST(a client continues after the loss of a leader) {
 }
 
 CAF_TEST(a client continues after the isolation of a leader) {
-  client_of_cluster all{{.seed = 6, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 6}};
   CAF_REQUIRE(all.write("a/x", "0").result.code == status::success);
-  auto leader = all.x.nodes->leader_of(p1);
-  all.x.nodes->network->isolate(node_id{leader});
+  auto leader = all.x.leader_of(p1);
+  all.x.network->isolate(node_id{leader});
   std::vector<write_answer> answers;
   for (std::size_t i = 1; i <= 20; ++i)
     answers.push_back(all.write_later("a/x", std::to_string(i)));
   for (const auto& y : answers)
-    CAF_CHECK(all.x.nodes->await(y).result.code == status::success);
-  all.x.nodes->network->heal();
+    CAF_CHECK(all.x.await(y).result.code == status::success);
+  all.x.network->heal();
   all.x.check();
   for (std::size_t i = 1; i <= 20; ++i)
     CAF_CHECK_EQUAL(all.times("a/x", std::to_string(i)), 1u);
@@ -193,7 +193,7 @@ CAF_TEST(every write is applied at most once while partitions split and merge an
   std::size_t acknowledged = 0;
   for (std::uint64_t seed = 1; seed <= 15; ++seed) {
     std::mt19937_64 random{seed};
-    client_of_cluster all{{.seed = seed, .partitions = 2, .adjust = {}}};
+    client_of_cluster all{{.partitions = 2, .seed = seed}};
     std::vector<std::tuple<std::string, std::string, write_answer>> writes;
     std::size_t down = 0;
     for (auto i = 0; i < 40; ++i) {
@@ -202,37 +202,36 @@ CAF_TEST(every write is applied at most once while partitions split and merge an
         auto word = std::to_string(writes.size());
         writes.emplace_back(key, word, all.write_later(key, word));
       }
-      all.x.nodes->scheduler.run_for(std::chrono::milliseconds{random() % 100});
+      all.x.scheduler.run_for(std::chrono::milliseconds{random() % 100});
       auto map = all.x.map();
       switch (random() % 6) {
-        case 0: all.x.nodes->ask<change_result>(all.x.nodes->node(all.x.nodes->up()[0]), split_partition(p1)); break;
+        case 0: all.x.ask<change_result>(all.x.node(all.x.up()[0]), split_partition(p1)); break;
         case 1: {
           const auto* first = map.route(0);
           const auto* second = first == nullptr ? nullptr : map.route(first->range.last + 1);
           if (second != nullptr)
-            all.x.nodes->ask<change_result>(all.x.nodes->node(all.x.nodes->up()[0]),
-                                            merge_partitions(second->id, first->id));
+            all.x.ask<change_result>(all.x.node(all.x.up()[0]), merge_partitions(second->id, first->id));
           break;
         }
         case 2:
           if (down == 0) {
             down = 1 + random() % 3;
-            all.x.nodes->crash(down);
+            all.x.crash(down);
           }
           break;
-        case 3: all.x.nodes->network->set_faults({.loss = 0.05, .delay_max = 20ms}); break;
+        case 3: all.x.network->set_faults({.loss = 0.05, .delay_max = 20ms}); break;
         default:
           if (down != 0)
             all.start(std::exchange(down, 0));
           break;
       }
     }
-    all.x.nodes->network->set_faults({});
+    all.x.network->set_faults({});
     if (down != 0)
       all.start(down);
     std::vector<client_write_result> results;
     for (const auto& [key, word, answer] : writes)
-      results.push_back(all.x.nodes->await(answer));
+      results.push_back(all.x.await(answer));
     all.x.check();
     for (std::size_t i = 0; i < writes.size(); ++i) {
       const auto& [key, word, answer] = writes[i];
@@ -250,21 +249,21 @@ CAF_TEST(every write is applied at most once while partitions split and merge an
 }
 
 CAF_TEST(without a node every request ends at its deadline) {
-  client_of_cluster all{{.seed = 8, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 8}};
   CAF_REQUIRE(all.write("a/x", "1").result.code == status::success);
   for (std::size_t i = 1; i <= 3; ++i)
-    all.x.nodes->crash(i);
+    all.x.crash(i);
   auto answer = all.write_later("a/x", "2", 3s);
-  all.x.nodes->scheduler.run_for(2900ms);
+  all.x.scheduler.run_for(2900ms);
   CAF_CHECK(!answer->done());
-  auto result = all.x.nodes->await(answer).result;
+  auto result = all.x.await(answer).result;
   CAF_CHECK(outcome(result.code) == proposal_outcome::not_applied);
   CAF_CHECK(!result.reason.empty());
   // An idle client without a node has no timer.
-  all.x.nodes->scheduler.run_for(1s);
-  auto before = all.x.nodes->scheduler.steps();
-  all.x.nodes->scheduler.run_for(1min);
-  CAF_CHECK_EQUAL(all.x.nodes->scheduler.steps(), before);
+  all.x.scheduler.run_for(1s);
+  auto before = all.x.scheduler.steps();
+  all.x.scheduler.run_for(1min);
+  CAF_CHECK_EQUAL(all.x.scheduler.steps(), before);
   all.start(1);
   all.start(2);
   CAF_CHECK(all.write("a/x", "3").result.code == status::success);
@@ -275,31 +274,31 @@ CAF_TEST(without a node every request ends at its deadline) {
 }
 
 CAF_TEST(a client answers its callers when it ends) {
-  client_of_cluster all{{.seed = 9, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 9}};
   CAF_REQUIRE(all.write("a/x", "1").result.code == status::success);
-  auto leader = all.x.nodes->leader_of(p1);
+  auto leader = all.x.leader_of(p1);
   for (std::size_t i = 1; i <= 3; ++i)
     if (i != leader)
-      all.x.nodes->crash(i);
+      all.x.crash(i);
   auto sent = all.write_later("a/x", "2");
-  auto read = all.x.nodes->ask<client_read_result>(all.client, client_read{"a/x"});
-  all.x.nodes->scheduler.run_for(10ms);
+  auto read = all.x.ask<client_read_result>(all.client, client_read{"a/x"});
+  all.x.scheduler.run_for(10ms);
   CAF_CHECK(!sent->done());
   caf::anon_send_exit(all.client, caf::exit_reason::user_shutdown);
-  CAF_CHECK(all.x.nodes->await(sent).result.code == status::replication_failed);
-  CAF_CHECK(all.x.nodes->await(read).result.code == status::stopping);
+  CAF_CHECK(all.x.await(sent).result.code == status::replication_failed);
+  CAF_CHECK(all.x.await(read).result.code == status::stopping);
 }
 
 CAF_TEST(a client limits its open requests) {
   client_config config;
   config.open_requests_max = 10;
-  client_of_cluster all{{.seed = 10, .partitions = 1, .adjust = {}}, config};
+  client_of_cluster all{{.partitions = 1, .seed = 10}, config};
   std::vector<write_answer> answers;
   for (std::size_t i = 0; i < 30; ++i)
     answers.push_back(all.write_later("a/x", std::to_string(i)));
   std::size_t refused = 0;
   for (const auto& y : answers)
-    refused += all.x.nodes->await(y).result.code == status::proposal_queue_full ? 1 : 0;
+    refused += all.x.await(y).result.code == status::proposal_queue_full ? 1 : 0;
   auto names_limit = [](const auto& y) {
     return y->value->result.reason.find("open_requests_max is 10") != std::string::npos;
   };
@@ -343,11 +342,11 @@ CAF_TEST(invalid settings are refused by name) {
 }
 
 CAF_TEST(a client reaches a leader without a client port through another node) {
-  client_of_cluster all{{.seed = 3, .partitions = 1, .adjust = {}}};
+  client_of_cluster all{{.partitions = 1, .seed = 3}};
   client_config config;
-  config.nodes = {all.node(all.x.nodes->leader_of(p1) % 3 + 1)};
+  config.nodes = {all.node(all.x.leader_of(p1) % 3 + 1)};
   caf::anon_send_exit(all.client, caf::exit_reason::user_shutdown);
-  all.client = *spawn_client(*all.x.nodes->system, config);
+  all.client = *spawn_client(*all.x.system, config);
   for (const auto* word : {"a", "b"})
     CAF_CHECK_EQUAL(all.write(key_of(1), word).result.code, status::success);
   all.x.check();

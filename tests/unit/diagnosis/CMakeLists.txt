@@ -1,3 +1,3 @@
 set(kommander_virtual_time ON)
 kommander_tests(diagnosis SOURCES findings_test.cpp stop_test.cpp cluster_test.cpp
-                LINK cluster_fixture vault_fixture kommander READS_CHECKOUT)
+                LINK cluster_fixture kommander READS_CHECKOUT)

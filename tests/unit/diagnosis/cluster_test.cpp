@@ -1,7 +1,7 @@
 // The diagnosis of whole nodes in virtual time.
 #include "actors/diagnosis/diagnosis_actor.hpp"
 #include "tests/cluster/test.hpp"
-#include "tests/cluster/vault_cluster.hpp"
+#include "tests/support/cluster/vault_cluster.hpp"
 
 #define CAF_SUITE diagnosis_cluster
 #include <caf/test/unit_test.hpp>
@@ -82,7 +82,7 @@ CAF_TEST(all nodes agree that a cut link is no outage) {
 
 CAF_TEST(a follower that gets no snapshot is not ready and has a finding with the cause) {
   vault_cluster x;
-  auto& nodes = *x.nodes;
+  auto& nodes = x;
   auto behind = x.left_behind();
   auto leader = nodes.leader_of(p);
   nodes.heal();
@@ -110,7 +110,7 @@ CAF_TEST(a leader that commits nothing has a finding although its followers answ
 
 CAF_TEST(a forgotten hold has a finding also when the partition rests) {
   vault_cluster x;
-  auto& nodes = *x.nodes;
+  auto& nodes = x;
   any_actor owner{nodes.node(1)};
   CAF_REQUIRE(nodes.call(2, retain{p, {}, owner}));
   x.propose(60);

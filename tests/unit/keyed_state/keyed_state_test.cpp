@@ -9,7 +9,8 @@
 #include "kommander/kommander.hpp"
 #include "kommander/testing/cluster.hpp"
 #include "kommander/testing/machine_conformance.hpp"
-#include "tests/cluster/word_list.hpp"
+#include "tests/support/cluster/word_list.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
@@ -18,12 +19,6 @@ using cluster_test::word_list;
 namespace {
 
 constexpr partition_id one{1};
-
-struct plain_config : caf::actor_system_config {
-  plain_config() {
-    setup(*this);
-  }
-};
 
 struct forgets_all : word_list {
   void forget(const key_set&) override {
@@ -41,7 +36,7 @@ struct saves_all : word_list {
 template <class State>
 std::string violations_of() {
   test::temporary_directory directory;
-  plain_config config;
+  test::plain_config config;
   caf::actor_system system{config};
   testing::machine_conformance_fixture with;
   with.system = &system;
@@ -136,23 +131,23 @@ CAF_TEST(a split moves the data with their keys) {
   auto write = [&](const std::string& key, const std::string& word, partition_id where) {
     propose made{where, key, word};
     made.key_hash = route_key(key);
-    return x.get<propose_result>(1, made).code;
+    return x.answer(1, made).code;
   };
   for (auto i = 0; i < 50; ++i)
     CAF_REQUIRE(write("key" + std::to_string(i), "first", one) == status::success);
-  auto done = x.get<change_result>(2, split_partition(one));
+  auto done = x.answer(2, split_partition(one));
   CAF_REQUIRE_EQUAL(done.reason, "");
   CAF_CHECK(done.code == status::success && done.phase == operation_phase::done);
-  auto map = x.get<partition_map>(1, get_partition_map{});
+  auto map = x.answer(1, get_partition_map{});
   auto moved = 0;
   for (auto i = 0; i < 50; ++i) {
     auto key = "key" + std::to_string(i);
     auto owner = map.route(route_key(key))->id;
     moved += owner == one ? 0 : 1;
     CAF_CHECK(write(key, "second", owner) == status::success);
-    CAF_CHECK(x.get<query_result>(3, query{owner, bytes{key}}).answer.view() == "first second ");
+    CAF_CHECK(x.answer(3, query{owner, bytes{key}}).answer.view() == "first second ");
     auto other = owner == one ? done.partition : one;
-    CAF_CHECK(x.get<query_result>(3, query{other, bytes{key}}).answer.view() == "");
+    CAF_CHECK(x.answer(3, query{other, bytes{key}}).answer.view() == "");
   }
   CAF_CHECK(moved > 5 && moved < 45);
 }

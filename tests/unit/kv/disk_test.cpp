@@ -10,6 +10,7 @@
 
 #include <thread>
 
+#include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/wal/failing_disk.hpp"
 
@@ -20,12 +21,6 @@ using wal_test::disk_fault;
 namespace {
 
 constexpr partition_id source{1}, target{2};
-
-struct disk_config : caf::actor_system_config {
-  disk_config() {
-    setup(*this);
-  }
-};
 
 class store_on_disk {
 public:
@@ -113,7 +108,7 @@ private:
 
   test::temporary_directory directory_{true};
   std::unique_ptr<rocksdb::Env> env_;
-  disk_config config_;
+  test::plain_config config_;
   caf::actor_system system_{config_};
   caf::scoped_actor self_{system_};
 };

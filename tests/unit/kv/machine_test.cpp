@@ -9,6 +9,7 @@
 #include <filesystem>
 
 #include "kommander/testing/machine_conformance.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
@@ -18,12 +19,6 @@ namespace {
 
 constexpr partition_id one{1}, two{2};
 constexpr moving_state upper_half{operation_id{5}, one, two, true, hash_range{}, false};
-
-struct plain_config : caf::actor_system_config {
-  plain_config() {
-    setup(*this);
-  }
-};
 
 entry entry_of(const kv::transaction& work) {
   entry made;
@@ -98,7 +93,7 @@ public:
   test::temporary_directory directory;
 
 private:
-  plain_config config_;
+  test::plain_config config_;
   caf::actor_system system_;
   caf::scoped_actor self_;
   machine_handle machine_;
@@ -109,7 +104,7 @@ private:
 
 CAF_TEST(the state machine passes the conformance cases) {
   test::temporary_directory directory;
-  plain_config config;
+  test::plain_config config;
   caf::actor_system system{config};
   testing::machine_conformance_fixture with;
   with.system = &system;
@@ -300,7 +295,7 @@ CAF_TEST(the reported durable index survives a power failure) {
 }
 
 CAF_TEST(a folder that cannot be used is named) {
-  plain_config config;
+  test::plain_config config;
   caf::actor_system system{config};
   auto refused = kv::spawn_machine(system, "/proc/no/such/place");
   CAF_REQUIRE(!refused);

@@ -41,15 +41,15 @@ public:
     if (next.what.what == lin::action::read)
       ask(next, {kv::topic::item, key, {}, {}, 1, {}});
     else
-      next.written = cluster_.nodes.ask<client_write_result>(
+      next.written = cluster_.ask<client_write_result>(
         cluster_.client,
         client_write{key, kv::transaction_type, bytes{kv::encode(work.put(key, std::to_string(asked_)))}, 20s});
     open_.push_back(std::move(next));
   }
 
   void run_for(std::chrono::milliseconds time) {
-    for (auto end = cluster_.nodes.now() + time; cluster_.nodes.now() < end;) {
-      cluster_.nodes.scheduler.run_for(5ms);
+    for (auto end = cluster_.now() + time; cluster_.now() < end;) {
+      cluster_.scheduler.run_for(5ms);
       std::erase_if(open_, [this](request& each) { return go_on(each); });
     }
   }
@@ -72,8 +72,7 @@ private:
   };
 
   void ask(request& by, const kv::question& what) {
-    by.asked =
-      cluster_.nodes.ask<client_query_result>(cluster_.client, client_query{what.key, bytes{kv::encode(what)}});
+    by.asked = cluster_.ask<client_query_result>(cluster_.client, client_query{what.key, bytes{kv::encode(what)}});
   }
 
   /// Returns true if the request has ended.
@@ -139,7 +138,7 @@ CAF_TEST(compare and set is linearizable while nodes crash and are cut off) {
     testing::cluster_options options;
     options.seed = seed;
     store_cluster cluster{options};
-    cluster.nodes.network->set_faults({0.02, 0.1, 0.1, 0ms, 20ms});
+    cluster.network->set_faults({0.02, 0.1, 0.1, 0ms, 20ms});
     register_clients clients{cluster, seed};
     std::mt19937_64 random{seed};
     for (auto i = 0; i < 15; ++i) {
@@ -148,14 +147,14 @@ CAF_TEST(compare and set is linearizable while nodes crash and are cut off) {
         clients.run_for(std::chrono::milliseconds{random() % 30});
       }
       auto victim = 1 + random() % 3;
-      if (!cluster.nodes.is_up(victim))
-        cluster.start(victim);
+      if (!cluster.is_up(victim))
+        cluster.start_for_client(victim);
       else if (random() % 2 == 0)
-        cluster.crash(victim);
+        cluster.cut_power(victim);
       else
-        cluster.nodes.isolate(victim);
+        cluster.isolate(victim);
       clients.run_for(std::chrono::milliseconds{random() % 1500});
-      cluster.nodes.heal();
+      cluster.heal();
     }
     clients.run_for(5s);
     auto found = lin::check(clients.history());

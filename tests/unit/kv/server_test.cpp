@@ -10,34 +10,31 @@
 #include <caf/io/all.hpp>
 
 #include "examples/kv/store.hpp"
+#include "tests/support/child.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/support/linearizability/checker.hpp"
-#include "tests/unit/net/eventually.hpp"
-#include "tests/process/harness/child.hpp"
+#include "tests/support/ports.hpp"
+#include "tests/support/system_config.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
 
 using namespace kommander;
 
 namespace {
 
-struct client_process : caf::actor_system_config {
-  client_process() {
-    load<caf::io::middleman>();
-    setup(*this);
-  }
-};
-
 /// Servers with the store, and a client process.
 struct servers {
-  process_test::scratch_folder folder;
-  std::string host = process_test::own_address();
+  test::temporary_directory folder;
+  std::string host = test::own_address();
   std::vector<std::uint16_t> raft_ports, client_ports;
-  std::vector<process_test::child> running;
-  client_process config;
+  std::vector<test::child> running;
+  test::middleman_config config;
   caf::actor_system system{config};
 
   servers() {
     for (auto i = 0; i < 3; ++i) {
-      raft_ports.push_back(process_test::next_port());
-      client_ports.push_back(process_test::next_port());
+      raft_ports.push_back(test::next_port());
+      client_ports.push_back(test::next_port());
     }
   }
 
@@ -49,7 +46,7 @@ struct servers {
   void start(const std::string& cluster) {
     auto node = running.size();
     auto name = "n" + std::to_string(node + 1);
-    running.emplace_back(process_test::child_options{
+    running.emplace_back(test::child_options{
       {KOMMANDER_SERVER, cluster, "--raft-nodename=" + name, "--raft-host=" + host,
        "--raft-port=" + std::to_string(raft_ports[node]), "--client-port=" + std::to_string(client_ports[node]),
        "--wal-path=" + (folder / (name + "-log")), "--kv-path=" + (folder / (name + "-store")),
@@ -104,26 +101,25 @@ private:
 } // namespace
 
 CAF_TEST(a server keeps the store although it is killed) {
-  process_test::scratch_folder folder;
-  auto host = process_test::own_address();
-  auto port = process_test::next_port();
-  process_test::child_options options{{KOMMANDER_SERVER, "--raft-nodename=n1", "--raft-host=" + host,
-                                       "--raft-port=" + std::to_string(process_test::next_port()),
-                                       "--client-port=" + std::to_string(port), "--wal-path=" + (folder / "log"),
-                                       "--kv-path=" + (folder / "store")},
-                                      folder / "output"};
-  client_process config;
+  test::temporary_directory folder;
+  auto host = test::own_address();
+  auto port = test::next_port();
+  test::child_options options{
+    {KOMMANDER_SERVER, "--raft-nodename=n1", "--raft-host=" + host, "--raft-port=" + std::to_string(test::next_port()),
+     "--client-port=" + std::to_string(port), "--wal-path=" + (folder / "log"), "--kv-path=" + (folder / "store")},
+    folder / "output"};
+  test::middleman_config config;
   caf::actor_system system{config};
   auto client = spawn_client(system, {.nodes = {{.name = "n1", .address = {host, port}}}});
   CAF_REQUIRE(client.ok());
   kv::store store{*client};
   for (auto round = 0; round < 3; ++round) {
-    process_test::child server{options};
+    test::child server{options};
     for (auto i = 0; i < 100; ++i) {
       auto key = "folder" + std::to_string(i % 7) + "/" + std::to_string(i);
       auto found = store.get(key);
       if (!found)
-        CAF_FAIL(found.error().message << "; output of the server: " << process_test::read_file(options.output));
+        CAF_FAIL(found.error().message << "; output of the server: " << test::read_file(options.output));
       CAF_REQUIRE_EQUAL(found->value, round == 0 ? "" : std::to_string(round));
       auto written = store.compare_and_set(key, found->changed, std::to_string(round + 1));
       CAF_REQUIRE(written && written->applied);
@@ -132,7 +128,7 @@ CAF_TEST(a server keeps the store although it is killed) {
       server.kill();
     else
       server.signal(SIGTERM);
-    CAF_CHECK(round < 2 || server.await_end(process_test::patience) == process_test::ending{});
+    CAF_CHECK(round < 2 || server.await_end(std::chrono::seconds{40}) == test::ending{});
   }
   caf::anon_send_exit(*client, caf::exit_reason::user_shutdown);
 }
@@ -174,7 +170,7 @@ CAF_TEST(a call to a paused server ends after the timeout of its request) {
 CAF_TEST(an idle client finds a new member before its only node leaves) {
   servers x;
   x.start("--initial-cluster=" + x.member(0));
-  client_process config;
+  test::middleman_config config;
   caf::actor_system system{config};
   auto client = spawn_client(system, {.nodes = {{.address = {x.host, x.client_ports[0]}}}}).value();
   kv::store store{client};

@@ -1,6 +1,7 @@
 /// The end of a node's log is lost, while its store and the other nodes keep their data.
 #define CAF_SUITE kv
 
+#include "tests/support/text.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -53,31 +54,28 @@ struct nodes_with_files {
   }
 
   partition_status status_of(std::size_t number) {
-    auto& nodes = all.nodes;
-    return nodes.await(nodes.ask<partition_status>(nodes.node(number), get_partition_status{one}));
+    return all.answer(number, get_partition_status{one});
   }
 
   /// Starts a node when the state machine of its last start has closed the store.
   void start(std::size_t number) {
-    all.nodes.scheduler.settle();
-    all.start(number);
+    all.scheduler.settle();
+    all.start_for_client(number);
   }
 
   void pass(std::chrono::seconds span) {
-    all.nodes.scheduler.run_until([] { return false; }, span);
+    all.scheduler.run_until([] { return false; }, span);
   }
 };
 
-bool has(const std::string& text, const std::string& words) {
-  return text.find(words) != std::string::npos;
-}
+using kommander::test::contains;
 
 } // namespace
 
 CAF_TEST(a node with a short log elects no leader with a node that was away) {
   for (auto has_sign : {true, false}) {
     nodes_with_files cluster{3};
-    auto& nodes = cluster.all.nodes;
+    auto& nodes = cluster.all;
     auto intact = nodes.leader_of(one);
     auto shortened = intact % 3 + 1;
     auto away = shortened % 3 + 1;
@@ -94,7 +92,7 @@ CAF_TEST(a node with a short log elects no leader with a node that was away) {
     cluster.pass(10s);
     auto waiting = cluster.status_of(shortened);
     CAF_CHECK(waiting.quarantined && !waiting.leader.id && !cluster.status_of(away).leader.id);
-    CAF_CHECK(has(waiting.quarantine_reason, has_sign ? "has lost its end" : "the state machine holds entries"));
+    CAF_CHECK(contains(waiting.quarantine_reason, has_sign ? "has lost its end" : "the state machine holds entries"));
     cluster.start(intact);
     nodes.wait_until([&] { return !cluster.status_of(shortened).quarantined; }, "the quarantine ends");
     nodes.crash(intact);
@@ -106,7 +104,7 @@ CAF_TEST(a node with a short log elects no leader with a node that was away) {
 CAF_TEST(a single node with a short log serves nothing until a recovery and then keeps the data of its store) {
   for (auto has_sign : {true, false}) {
     nodes_with_files cluster{1};
-    auto& nodes = cluster.all.nodes;
+    auto& nodes = cluster.all;
     cluster.put("first", 1);
     cluster.remember(1);
     cluster.put("lost", 20);
@@ -114,9 +112,10 @@ CAF_TEST(a single node with a short log serves nothing until a recovery and then
     nodes.scheduler.settle();
     cluster.set_back(1, has_sign);
     if (auto started = nodes.start(1); has_sign) {
-      CAF_CHECK(!started && has(started.error().message, "recover --force"));
+      CAF_CHECK(!started && contains(started.error().message, "recover --force"));
     } else {
-      nodes.wait_until([&] { return has(cluster.status_of(1).failure, "recover --force"); }, "the partition stops");
+      nodes.wait_until([&] { return contains(cluster.status_of(1).failure, "recover --force"); },
+                       "the partition stops");
       nodes.stop(1);
     }
     CAF_REQUIRE(recover_offline(cluster.log_of(1), {node_id{1}, {}, "the end of the log is lost", true}));

@@ -1,6 +1,7 @@
 /// The store on clusters: its functions, leases, and watches while nodes fail and partitions are divided.
 #define CAF_SUITE kv
 
+#include "tests/support/system_config.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -13,12 +14,6 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr partition_id one{1};
-
-struct plain_config : caf::actor_system_config {
-  plain_config() {
-    setup(*this);
-  }
-};
 
 /// Uses each function once.
 void use_all(const kv::store& store) {
@@ -86,7 +81,7 @@ CAF_TEST(a client uses all functions of the store) {
 
 CAF_TEST(one node of the process is enough to use the store) {
   test::temporary_directory directory;
-  plain_config config;
+  test::plain_config config;
   caf::actor_system system{config};
   auto settings = raft_config::quick();
   settings.node_name = "n1";
@@ -121,16 +116,16 @@ CAF_TEST(logs are compacted and a new node receives the store) {
   auto store = x.store();
   for (auto i = 0; i < 200; ++i) {
     check(store.put("folder" + std::to_string(i % 5) + "/x", std::to_string(i)));
-    x.nodes.scheduler.run_for(10ms);
+    x.scheduler.run_for(10ms);
   }
-  CAF_CHECK(x.nodes.call(1, get_partition_status{one})->first > log_index{50});
-  auto fourth = x.nodes.add_node();
-  x.start(fourth);
-  check(x.nodes.call(fourth, join{}));
-  x.nodes.check_replicas();
+  CAF_CHECK(x.call(1, get_partition_status{one})->first > log_index{50});
+  auto fourth = x.add_node();
+  x.start_for_client(fourth);
+  check(x.call(fourth, join{}));
+  x.check_replicas();
   query asked{one, bytes{kv::encode(kv::question{kv::topic::item, "folder4/x", {}, {}, 1, {}})}, read_policy::local};
   asked.forward = false;
-  auto found = kv::decode<kv::answer>(x.nodes.call(fourth, asked)->answer);
+  auto found = kv::decode<kv::answer>(x.call(fourth, asked)->answer);
   CAF_REQUIRE(found && found->items.size() == 1);
   CAF_CHECK_EQUAL(found->items[0].value, "199");
 }
@@ -148,7 +143,7 @@ CAF_TEST(a value that fills a part moves without the values before it) {
     folder += "f";
   check(store.put(folder + "/a", std::string(4000, 'a')));
   check(store.put(folder + "/b", std::string(18'000, 'b')));
-  check(x.nodes.call(1, split_partition(one)));
+  check(x.call(1, split_partition(one)));
   CAF_CHECK_EQUAL(store.get(folder + "/b")->value.size(), 18'000u);
 }
 
@@ -171,23 +166,23 @@ CAF_TEST(a watch has each change once while leaders fail and keys move) {
     }
   };
   auto change = [&](const change_partitions& request) {
-    auto ended = x.nodes.ask<change_result>(x.nodes.node(x.nodes.up().front()), request);
-    for (; !ended->done(); x.nodes.scheduler.run_for(20ms))
+    auto ended = x.ask<change_result>(x.node(x.up().front()), request);
+    for (; !ended->done(); x.scheduler.run_for(20ms))
       write_and_watch(1);
-    CAF_REQUIRE_EQUAL(x.nodes.await(ended).reason, "");
-    return x.nodes.await(ended).partition;
+    CAF_REQUIRE_EQUAL(x.await(ended).reason, "");
+    return x.await(ended).partition;
   };
   write_and_watch(10);
-  auto victim = x.nodes.leader_of(one);
-  x.crash(victim);
+  auto victim = x.leader_of(one);
+  x.cut_power(victim);
   write_and_watch(10);
-  x.start(victim);
+  x.start_for_client(victim);
   auto other = change(split_partition(one));
   write_and_watch(10);
-  victim = x.nodes.leader_of(other);
-  x.crash(victim);
+  victim = x.leader_of(other);
+  x.cut_power(victim);
   write_and_watch(10);
-  x.start(victim);
+  x.start_for_client(victim);
   change(merge_partitions(one, other));
   write_and_watch(10);
   for (auto& each : watchers) {
@@ -196,7 +191,7 @@ CAF_TEST(a watch has each change once while leaders fail and keys move) {
     each.poll();
     CAF_CHECK_EQUAL(each.seen, written);
   }
-  x.nodes.check_replicas();
+  x.check_replicas();
 }
 
 CAF_TEST(a lock is free only after its lease although leaders fail and keys move) {
@@ -207,22 +202,22 @@ CAF_TEST(a lock is free only after its lease although leaders fail and keys move
     auto store = x.store();
     std::size_t victim = 0;
     const std::vector<std::function<void()>> troubles{
-      [] {}, [&] { x.crash(victim = x.nodes.leader_of(one)); },
+      [] {}, [&] { x.cut_power(victim = x.leader_of(one)); },
       [&] {
-        x.start(victim);
-        CAF_REQUIRE(x.nodes.call(victim, split_partition(one, route_key("locks/door"))).ok());
+        x.start_for_client(victim);
+        CAF_REQUIRE(x.call(victim, split_partition(one, route_key("locks/door"))).ok());
       }};
     for (const auto& make_trouble : troubles) {
-      auto before = x.nodes.now();
+      auto before = x.now();
       auto taken = store.compare_and_set("locks/door", {}, "ann", 3s);
       CAF_REQUIRE(taken && taken->applied);
       make_trouble();
-      for (auto is_free = false; !is_free; x.nodes.scheduler.run_for(50ms)) {
+      for (auto is_free = false; !is_free; x.scheduler.run_for(50ms)) {
         auto next = store.compare_and_set("locks/door", {}, "bob");
         check(next);
         is_free = next->applied;
       }
-      auto held = x.nodes.now() - before;
+      auto held = x.now() - before;
       CAF_CHECK(held > 3s && held < 15s);
       CAF_REQUIRE(store.remove("locks/door"));
     }

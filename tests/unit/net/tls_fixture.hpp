@@ -5,9 +5,10 @@
 #include <vector>
 
 #include "net/security/tls_factory.hpp"
-#include "tests/unit/net/certificates.hpp"
-#include "tests/unit/net/channel_pair.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+#include "tests/unit/net/channel_pair.hpp"
 
 namespace kommander::test {
 
@@ -73,9 +74,5 @@ struct tls_fixture {
     return pair(*from, *to);
   }
 };
-
-inline bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
 
 } // namespace kommander::test

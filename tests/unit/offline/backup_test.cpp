@@ -4,8 +4,9 @@
 #include <caf/test/unit_test.hpp>
 
 #include "kommander/backup.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/eventually.hpp"
 
 #include <atomic>
 #include <fstream>
@@ -41,13 +42,6 @@ struct journal : keyed_map {
     if (next.payload.view() == "poison")
       throw std::runtime_error{"no machine can apply this"};
     values[next.type] += next.payload.view();
-  }
-};
-
-struct app_config : caf::actor_system_config {
-  app_config() {
-    load<caf::io::middleman>();
-    setup(*this);
   }
 };
 
@@ -97,7 +91,7 @@ public:
   raft_actor node;
 
 private:
-  app_config config_;
+  test::middleman_config config_;
   caf::actor_system system_{config_};
 };
 
@@ -541,7 +535,7 @@ CAF_TEST(no node starts with the log of an interrupted restore) {
   fail_writes(*disk, 1, "the machine has failed");
   CAF_REQUIRE(!backup.restore(memory_wal(disk)));
   heal(*disk);
-  app_config config;
+  test::middleman_config config;
   caf::actor_system system{config};
   raft_parts parts;
   parts.wal = memory_wal(disk);

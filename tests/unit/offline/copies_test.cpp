@@ -6,7 +6,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/cluster/vault_cluster.hpp"
+#include "tests/support/cluster/vault_cluster.hpp"
 
 using namespace kommander;
 using cluster_test::vault_cluster;
@@ -17,19 +17,19 @@ constexpr auto p = vault_cluster::p;
 constexpr std::size_t part_bytes = 200;
 
 copy_source source(vault_cluster& x, std::size_t node) {
-  return caf::actor_cast<copy_source>(x.nodes->node(node));
+  return caf::actor_cast<copy_source>(x.node(node));
 }
 
 testing::pending_ptr<state_part> ask_state(vault_cluster& x, std::size_t node, copy_number copy, std::uint64_t offset,
                                            std::uint64_t at = 0) {
-  return x.nodes->ask<state_part>(source(x, node), copy_state{p, copy, offset, part_bytes, log_index{at}});
+  return x.ask<state_part>(source(x, node), copy_state{p, copy, offset, part_bytes, log_index{at}});
 }
 
 /// Returns the rest of a copy after its first part, and ends it.
 std::string rest_of(vault_cluster& x, std::size_t node, copy_number copy, state_part part) {
   std::string all{part.data.view()};
   while (part.code == status::success && !part.last) {
-    part = x.nodes->await(ask_state(x, node, copy, all.size()));
+    part = x.await(ask_state(x, node, copy, all.size()));
     all += part.data.view();
   }
   CAF_CHECK(part.code == status::success);
@@ -38,8 +38,7 @@ std::string rest_of(vault_cluster& x, std::size_t node, copy_number copy, state_
 }
 
 log_part read_log(vault_cluster& x, std::size_t node, std::uint64_t first, bool waits = false) {
-  return x.nodes->await(
-    x.nodes->ask<log_part>(source(x, node), copy_log{p, 1, log_index{first}, std::size_t{1} << 20, waits}));
+  return x.await(x.ask<log_part>(source(x, node), copy_log{p, 1, log_index{first}, std::size_t{1} << 20, waits}));
 }
 
 } // namespace
@@ -48,7 +47,7 @@ CAF_TEST(replicas stop at the same entry for a copy and then continue) {
   vault_cluster x;
   x.propose(30);
   x.check(); // a replica that still needs a snapshot would pass the entry
-  auto at = x.status_of(x.nodes->leader_of(p)).commit.value() + 10;
+  auto at = x.status_of(x.leader_of(p)).commit.value() + 10;
   std::vector<testing::pending_ptr<state_part>> first;
   for (std::size_t node = 1; node <= 3; ++node)
     first.push_back(ask_state(x, node, node, 0, at));
@@ -58,7 +57,7 @@ CAF_TEST(replicas stop at the same entry for a copy and then continue) {
   x.propose(50);
   std::vector<std::string> states;
   for (std::size_t node = 1; node <= 3; ++node) {
-    auto part = x.nodes->await(first[node - 1]);
+    auto part = x.await(first[node - 1]);
     CAF_CHECK_EQUAL(part.reason, "");
     CAF_CHECK_EQUAL(part.index.value(), at);
     states.push_back(rest_of(x, node, node, part));
@@ -74,16 +73,16 @@ CAF_TEST(replicas stop at the same entry for a copy and then continue) {
 CAF_TEST(a copy of a passed entry is refused) {
   vault_cluster x;
   x.propose(30);
-  x.nodes->check_replicas();
+  x.check_replicas();
   auto is_refused = [](const state_part& part) {
     return part.code == status::errored && part.reason.find("has passed entry") != std::string::npos;
   };
-  CAF_CHECK(is_refused(x.nodes->await(ask_state(x, 1, 1, 0, 3))));
+  CAF_CHECK(is_refused(x.await(ask_state(x, 1, 1, 0, 3))));
   // The leader's snapshot leads a replica over the wanted entry.
   auto late = x.left_behind();
   auto open = ask_state(x, late, 1, 0, x.status_of(late).last.value() + 5);
-  x.nodes->network->heal();
-  CAF_CHECK(is_refused(x.nodes->await(open)));
+  x.network->heal();
+  CAF_CHECK(is_refused(x.await(open)));
   x.check();
 }
 
@@ -110,9 +109,9 @@ CAF_TEST(the log is read in order and only as far as it is committed) {
     CAF_CHECK_EQUAL(part.entries[i].index.value(), i + 1);
   auto next = part.entries.back().index.value() + 1;
   CAF_CHECK(read_log(x, 2, next).entries.empty());
-  auto waiting = x.nodes->ask<log_part>(source(x, 2), copy_log{p, 1, log_index{next}, 1000, true});
+  auto waiting = x.ask<log_part>(source(x, 2), copy_log{p, 1, log_index{next}, 1000, true});
   x.propose(1);
-  CAF_CHECK_EQUAL(x.nodes->await(waiting).entries.front().index.value(), next);
+  CAF_CHECK_EQUAL(x.await(waiting).entries.front().index.value(), next);
 }
 
 CAF_TEST(a compacted entry is refused with the first available one) {

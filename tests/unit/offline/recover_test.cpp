@@ -11,8 +11,9 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/unit/node/wrapped_wal.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+#include "tests/unit/node/wrapped_wal.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -171,9 +172,7 @@ std::map<std::string, wal_factory> all_kinds(const temporary_directory& where) {
           {"segment", segment_wal(where.path() + "/segment")}};
 }
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+using kommander::test::contains;
 
 } // namespace
 

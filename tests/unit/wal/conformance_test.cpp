@@ -13,13 +13,23 @@ using namespace wal_test;
 
 namespace {
 
+/// RocksDB's threads change files during a copy, but a kill stops them all at once. Two equal copies show one moment.
+image image_of_one_moment(const std::string& path) {
+  for (auto earlier = image_of(path);;) {
+    auto later = image_of(path);
+    if (later == earlier)
+      return later;
+    earlier = std::move(later);
+  }
+}
+
 /// Log in its own directory.
 struct fixture_on_disk {
   explicit fixture_on_disk(const std::function<wal_factory(std::string)>& adapter, std::size_t syncs_max = 1) {
     auto path = directory / "log";
     fixture.open = adapter(path);
     fixture.syncs_a_write_max = syncs_max;
-    fixture.remember_as_killed = [this, path] { killed = image_of(path); };
+    fixture.remember_as_killed = [this, path] { killed = image_of_one_moment(path); };
     fixture.bring_back = [this, path] { restore(path, killed); };
   }
 

@@ -19,6 +19,7 @@
 
 #include "kommander/wal.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
 
 namespace wal_test {
 
@@ -182,9 +183,7 @@ status refusal_of(const result<T>& x) {
   return x ? status::success : x.error().code;
 }
 
-inline bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+using kommander::test::contains;
 
 /// Returns true if recovery and reads show exactly `entries` in `partition`.
 inline bool holds(wal& log, std::uint64_t partition, const std::vector<entry>& entries) {

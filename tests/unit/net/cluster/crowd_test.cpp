@@ -1,11 +1,11 @@
 /// Ten thousand unauthenticated connections to a node of a working cluster.
 #define CAF_SUITE net_crowd
 
+#include "tests/support/eventually.hpp"
+#include "tests/support/this_process.hpp"
 #include "tests/unit/net/cluster/raft_cluster.hpp"
 #include "tests/unit/net/cluster/security.hpp"
-#include "tests/unit/net/eventually.hpp"
 #include "tests/unit/net/raw_socket.hpp"
-#include "tests/support/this_process.hpp"
 
 #include <caf/test/unit_test.hpp>
 

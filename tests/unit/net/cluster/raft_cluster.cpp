@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "net/middleman/system_module.hpp"
-#include "tests/unit/net/eventually.hpp"
-#include "tests/process/harness/child.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/ports.hpp"
 
 namespace kommander::test {
 
@@ -18,23 +18,13 @@ std::string payload_of(std::size_t number) {
   return "entry-" + std::to_string(number) + std::string(100, '.');
 }
 
-state_machine::behavior_type record(state_machine::pointer, std::shared_ptr<journal> where) {
-  auto take = [where = std::move(where)](const std::vector<entry>& entries) {
-    where->add(entries);
-    return applied{};
-  };
-  return {
-    [take](const apply_entries& x) { return take(x.entries); },
-  };
-}
-
 raft_config settings_of(std::uint64_t id, security_config security) {
   raft_config x;
   x.node_name = "node" + std::to_string(id);
   x.node_id = id;
-  x.host = process_test::own_address();
-  x.port = process_test::next_port();
-  x.client_port = process_test::next_port();
+  x.host = own_address();
+  x.port = next_port();
+  x.client_port = next_port();
   x.cluster_id = raft_cluster::cluster_id();
   x.heartbeat_interval = 100ms;
   x.check_leader_interval = 50ms;
@@ -48,17 +38,6 @@ raft_config settings_of(std::uint64_t id, security_config security) {
 }
 
 } // namespace
-
-void journal::add(const std::vector<entry>& entries) {
-  std::lock_guard guard{mutex_};
-  for (const auto& x : entries)
-    all_.emplace_back(x.payload.view());
-}
-
-std::vector<std::string> journal::all() const {
-  std::lock_guard guard{mutex_};
-  return all_;
-}
 
 raft_cluster::node_config::node_config(raft_config settings) : raft{std::move(settings)} {
   load<caf::io::middleman>();
@@ -90,10 +69,12 @@ void raft_cluster::detour(std::uint64_t from, std::uint64_t to, endpoint where) 
 std::string raft_cluster::start(std::uint64_t id) {
   auto& x = of(id);
   x.config = std::make_unique<node_config>(x.settings);
+  if (adjust)
+    adjust(*x.config);
   x.system = std::make_unique<caf::actor_system>(*x.config);
-  x.applied = std::make_shared<journal>();
+  x.applied = std::make_shared<cluster_test::journal>();
   auto made = spawn_raft(*x.system, x.config->raft, {rocksdb_wal(x.log), middleman_transport(), {x.others}},
-                         x.system->spawn(record, x.applied));
+                         cluster_test::spawn_machine(*x.system, x.applied));
   if (!made)
     return made.error().message;
   x.handle = *made;
@@ -140,9 +121,10 @@ std::string raft_cluster::verdict() {
   for (auto& node : nodes_) {
     if (!node.handle)
       continue;
-    eventually([&] { return node.applied->all().size() >= expected.size(); });
-    auto found = node.applied->all();
-    if (found != expected)
+    eventually([&] { return node.applied->size(partition_id{1}) >= expected.size(); });
+    auto found = node.applied->of(partition_id{1});
+    if (!std::ranges::equal(found, expected, {}, &cluster_test::journal_line::payload)
+        || node.applied->size(partition_id{}) > 0)
       return node.settings.node_name + " has applied " + std::to_string(found.size()) + " entries, not the "
              + std::to_string(expected.size()) + " that were committed, or others";
   }

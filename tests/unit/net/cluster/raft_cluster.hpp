@@ -4,30 +4,17 @@
 #include <array>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "kommander/kommander.hpp"
 #include "net/middleman/socket_limits.hpp"
+#include "tests/support/cluster/journal.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 #include <caf/io/all.hpp>
 
 namespace kommander::test {
-
-/// Entries that the state machine of a node has received since its start.
-class journal {
-public:
-  void add(const std::vector<entry>& entries);
-
-  /// Payloads in their order.
-  [[nodiscard]] std::vector<std::string> all() const;
-
-private:
-  mutable std::mutex mutex_;
-  std::vector<std::string> all_;
-};
 
 /// Nodes 1, 2 and 3, at an address that only this process uses, with one partition.
 class raft_cluster {
@@ -39,6 +26,9 @@ public:
   ~raft_cluster();
   raft_cluster(const raft_cluster&) = delete;
   raft_cluster& operator=(const raft_cluster&) = delete;
+
+  /// Changes CAF's configuration of each node, after `setup`. May be empty.
+  std::function<void(caf::actor_system_config&)> adjust;
 
   /// Makes node `from` look for node `to` at `where`. Call it before `from` starts.
   void detour(std::uint64_t from, std::uint64_t to, endpoint where);
@@ -83,7 +73,7 @@ private:
     std::unique_ptr<node_config> config;
     std::unique_ptr<caf::actor_system> system;
     raft_actor handle;
-    std::shared_ptr<journal> applied;
+    cluster_test::journal_ptr applied;
   };
 
   member& of(std::uint64_t id) {

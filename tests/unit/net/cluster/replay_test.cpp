@@ -1,9 +1,9 @@
 /// Recorded traffic between two nodes of a cluster, sent again to one of them.
 #define CAF_SUITE net_replay
 
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/cluster/raft_cluster.hpp"
 #include "tests/unit/net/cluster/security.hpp"
-#include "tests/unit/net/eventually.hpp"
 #include "tests/unit/net/secret/tapped_wire.hpp"
 
 #include <caf/test/unit_test.hpp>

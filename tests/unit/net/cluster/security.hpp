@@ -5,8 +5,8 @@
 #include <string>
 
 #include "kommander/config.hpp"
-#include "tests/unit/net/certificates.hpp"
-#include "tests/process/harness/child.hpp"
+#include "tests/support/certificates.hpp"
+#include "tests/support/ports.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 namespace kommander::test {
@@ -42,7 +42,7 @@ public:
 
 private:
   security_config make(const std::string& file, certificate_request request) const {
-    request.names.push_back("IP:" + process_test::own_address());
+    request.names.push_back("IP:" + own_address());
     return write_settings(directory_.path(), file, issue(request, &authority_), {&authority_});
   }
 

@@ -1,3 +1,3 @@
 kommander_tests(http SOURCES access_test.cpp cluster_test.cpp endpoints_test.cpp input_test.cpp limits_test.cpp page_test.cpp
-                ../certificates.cpp
+                ../../../support/certificates.cpp
                 LINK kommander CppHttplib::CppHttplib nlohmann_json::nlohmann_json OpenSSL::SSL spdlog::spdlog READS_CHECKOUT)

@@ -3,9 +3,9 @@
 #include <caf/test/unit_test.hpp>
 
 #include "net/http/access.hpp"
+#include "tests/support/certificates.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/certificates.hpp"
-#include "tests/unit/net/eventually.hpp"
 
 using namespace http_test;
 using kommander::net::access_rules;

@@ -2,8 +2,8 @@
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/eventually.hpp"
 
 using namespace http_test;
 

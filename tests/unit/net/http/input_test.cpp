@@ -5,8 +5,8 @@
 #include "actors/node/status_encoding.hpp"
 #include "net/http/request_head.hpp"
 #include "tests/fuzz/mutation.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/eventually.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 
 using namespace http_test;

@@ -6,8 +6,8 @@
 
 #include "net/http/connection.hpp"
 #include "net/http/event_streams.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/eventually.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 
 using namespace http_test;

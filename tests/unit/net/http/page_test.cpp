@@ -8,20 +8,13 @@
 #include <sstream>
 
 #include "actors/node/metrics_text.hpp"
+#include "tests/support/shell.hpp"
+#include "tests/support/skip.hpp"
 #include "tests/unit/net/http/support.hpp"
 
 using namespace http_test;
 
 namespace {
-
-std::string output_of(const std::string& command) {
-  std::unique_ptr<FILE, int (*)(FILE*)> pipe{popen(command.c_str(), "r"), pclose};
-  std::string result;
-  std::array<char, 4096> chunk{};
-  while (pipe && fgets(chunk.data(), chunk.size(), pipe.get()) != nullptr)
-    result += chunk.data();
-  return result;
-}
 
 /// Returns the reference with the table of metrics that the library yields.
 std::string with_metrics(const std::string& reference) {
@@ -36,25 +29,23 @@ std::string with_metrics(const std::string& reference) {
 } // namespace
 
 CAF_TEST(a browser shows the leader of a partition) {
-  if (std::system("command -v chromium >/dev/null 2>&1") != 0) {
-    CAF_MESSAGE("SKIPPED: chromium is not installed");
-    CAF_CHECK(true);
+  if (test::skipped(test::missing_program("chromium")))
     return;
-  }
   web_node node;
   CAF_REQUIRE(node.is_up());
   test::temporary_directory directory;
-  auto shown = output_of("timeout 100 chromium --headless --no-sandbox --disable-gpu --disable-dev-shm-usage "
-                         "--user-data-dir='"
-                         + directory.path() + "' --virtual-time-budget=8000 --dump-dom 'http://127.0.0.1:"
-                         + std::to_string(node.port) + "/#partition=1' 2>/dev/null");
+  auto shown = test::run_shell("timeout 100 chromium --headless --no-sandbox --disable-gpu --disable-dev-shm-usage "
+                               "--user-data-dir='"
+                               + directory.path() + "' --virtual-time-budget=8000 --dump-dom 'http://127.0.0.1:"
+                               + std::to_string(node.port) + "/#partition=1' 2>/dev/null")
+                 .output;
   CAF_CHECK(shown.find("<p id=\"leader\">Leader: <strong class=\"\">n1</strong></p>") != std::string::npos);
   CAF_CHECK(shown.find("n1 leads in term") != std::string::npos);
   CAF_CHECK(shown.find("All 2 partitions have a leader") != std::string::npos);
 }
 
 CAF_TEST(the reference has all metrics) {
-  const std::string path = KOMMANDER_SOURCE_DIR "/include/kommander/README.md";
+  const std::string path = KOMMANDER_SOURCE_DIR "/include/reference/metrics.md";
   std::ostringstream text;
   text << std::ifstream{path}.rdbuf();
   auto updated = with_metrics(text.str());

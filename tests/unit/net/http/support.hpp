@@ -15,27 +15,17 @@
 #include <nlohmann/json.hpp>
 
 #include "kommander/kommander.hpp"
+#include "tests/support/ports.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 namespace http_test {
 
 using namespace kommander;
+using kommander::test::free_port;
 using json = nlohmann::json;
 
 inline constexpr const char* token = "0123456789abcdef-token";
-
-/// Returns a port that no process uses now.
-inline std::uint16_t free_port() {
-  auto socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof address;
-  ::bind(socket, reinterpret_cast<sockaddr*>(&address), size);
-  ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size);
-  ::close(socket);
-  return ntohs(address.sin_port);
-}
 
 /// Remembers the last payload of each type, and answers questions for it.
 struct last_words : keyed_map {
@@ -89,15 +79,8 @@ public:
   bool stopped = false; ///< True after an orderly stop.
 
 private:
-  struct app_config : caf::actor_system_config {
-    app_config() {
-      load<caf::io::middleman>();
-      setup(*this);
-    }
-  };
-
   test::temporary_directory directory_{true};
-  app_config config_;
+  test::middleman_config config_;
   caf::actor_system system_{config_};
 };
 

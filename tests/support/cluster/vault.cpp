@@ -1,6 +1,6 @@
-#include "tests/cluster/vault.hpp"
+#include "tests/support/cluster/vault.hpp"
 
-#include "tests/cluster/answer_after.hpp"
+#include "tests/support/cluster/answer_after.hpp"
 
 namespace cluster_test {
 

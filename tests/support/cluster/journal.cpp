@@ -1,4 +1,4 @@
-#include "tests/cluster/journal.hpp"
+#include "tests/support/cluster/journal.hpp"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "tests/process/harness/child.hpp"
+#include "tests/support/child.hpp"
 
 #include <fcntl.h>
 #include <linux/capability.h>
@@ -11,18 +11,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <sstream>
 #include <stdexcept>
 #include <system_error>
 #include <utility>
 
-#include "tests/support/temporary_directory.hpp"
-
-namespace process_test {
+namespace kommander::test {
 
 namespace {
 
@@ -41,8 +37,10 @@ constexpr int cannot_start = 126;
     ::prctl(PR_CAPBSET_DROP, CAP_DAC_READ_SEARCH);
   }
   ::dup2(::open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO); // no child waits for a person
-  ::dup2(output, STDOUT_FILENO);
-  ::dup2(output, STDERR_FILENO);
+  if (output >= 0) {
+    ::dup2(output, STDOUT_FILENO);
+    ::dup2(output, STDERR_FILENO);
+  }
   ::execv(arguments[0], arguments);
   ::_exit(cannot_start);
 }
@@ -53,22 +51,22 @@ ending ending_of(int status) {
 
 } // namespace
 
-// -- child ----------------------------------------------------------------------------------------------------------
-
 child::child(const child_options& options) {
   std::vector<char*> raw;
   for (const auto& x : options.arguments)
     raw.push_back(const_cast<char*>(x.c_str()));
   raw.push_back(nullptr);
-  auto output = ::open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (output < 0)
+  auto output =
+    options.output.empty() ? -1 : ::open(options.output.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (output < 0 && !options.output.empty())
     throw std::system_error{errno, std::system_category(), options.output};
   auto parent = ::getpid();
   pid_ = ::fork();
   if (pid_ == 0)
     become(raw.data(), output, parent, options);
   auto error = errno;
-  ::close(output);
+  if (output >= 0)
+    ::close(output);
   if (pid_ < 0)
     throw std::system_error{error, std::system_category(), "fork"};
 }
@@ -150,52 +148,4 @@ bool child::stopped() const {
   return status_line("State").find('T') != std::string::npos;
 }
 
-// -- places ---------------------------------------------------------------------------------------------------------
-
-scratch_folder::scratch_folder() : path_{kommander::test::make_directory("kommander-process")} {
-  // nop
-}
-
-scratch_folder::~scratch_folder() {
-  if (is_kept_ || std::getenv("KOMMANDER_KEEP") != nullptr) {
-    std::cout << "kept: " << path_ << std::endl;
-    return;
-  }
-  std::error_code ignored;
-  std::filesystem::remove_all(path_, ignored);
-}
-
-std::string program_path(const std::string& built) {
-  const auto* folder = std::getenv("KOMMANDER_PROGRAMS");
-  return folder != nullptr ? (folder / std::filesystem::path{built}.filename()).string() : built;
-}
-
-std::string own_address() {
-  // Process numbers have at most 22 bits. 127.0.0.0/10 is left free, because other programs use 127.0.0.1 by default.
-  auto pid = static_cast<unsigned>(::getpid());
-  return "127." + std::to_string(64 + (pid >> 16 & 63)) + "." + std::to_string(pid >> 8 & 255) + "."
-         + std::to_string(pid & 255);
-}
-
-std::uint16_t next_port() {
-  static std::uint16_t last = 7000;
-  return ++last;
-}
-
-std::string read_file(const std::string& path) {
-  std::ifstream in{path, std::ios::binary};
-  std::ostringstream out;
-  out << in.rdbuf();
-  return out.str();
-}
-
-std::string last_lines(const std::string& path, std::size_t lines) {
-  auto content = read_file(path);
-  auto begin = content.size();
-  while (begin > 0 && lines > 0)
-    if (content[--begin] == '\n' && begin + 1 < content.size())
-      --lines;
-  return content.substr(begin > 0 ? begin + 1 : 0);
-}
-
-} // namespace process_test
+} // namespace kommander::test

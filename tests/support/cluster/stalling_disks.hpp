@@ -6,8 +6,8 @@
 #include <map>
 #include <memory>
 
-#include "tests/cluster/faulty_wal.hpp"
-#include "tests/cluster/virtual_cluster.hpp"
+#include "tests/support/cluster/faulty_wal.hpp"
+#include "tests/support/cluster/virtual_cluster.hpp"
 
 namespace cluster_test {
 

@@ -1,9 +1,9 @@
-#include "tests/cluster/keyed_store.hpp"
+#include "tests/support/cluster/keyed_store.hpp"
 
 #include <sstream>
 #include <stdexcept>
 
-#include "tests/cluster/answer_after.hpp"
+#include "tests/support/cluster/answer_after.hpp"
 
 namespace cluster_test {
 

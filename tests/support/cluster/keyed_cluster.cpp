@@ -1,4 +1,4 @@
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 #include <algorithm>
 
@@ -17,24 +17,19 @@ bool is_transient(status x) {
 
 } // namespace
 
-keyed_cluster::keyed_cluster(options x) {
-  for (std::size_t i = 0; i < x.nodes; ++i) {
+keyed_cluster::keyed_cluster(const testing::cluster_options& options, machine_kind kind)
+  : test_cluster{[this, kind](caf::actor_system& in, std::size_t number) {
+                   auto made = spawn_keyed_store(in, disks.at(number - 1), watches.at(number - 1));
+                   return kind == divisible ? machine_handle{made} : machine_handle{full_state_machine{made}};
+                 },
+                 options} {
+  for (std::size_t i = 0; i < options.nodes; ++i) {
     disks.push_back(std::make_shared<keyed_disk>());
     watches.push_back(std::make_shared<keyed_watch>());
   }
-  auto make = [this, divisible = x.divisible](caf::actor_system& system, std::size_t number) -> machine_handle {
-    auto machine = spawn_keyed_store(system, disks[number - 1], watches[number - 1]);
-    return divisible ? machine_handle{machine} : machine_handle{full_state_machine{machine}};
-  };
-  testing::cluster_options how;
-  how.nodes = x.nodes;
-  how.partitions = x.partitions;
-  how.seed = x.seed;
-  how.adjust = x.adjust;
-  nodes = std::make_unique<cluster>(make, how);
-  nodes->start_all();
-  for (std::uint64_t i = 1; i <= x.partitions; ++i)
-    nodes->leader_of(partition_id{i});
+  start_all();
+  for (std::uint64_t i = 1; i <= options.partitions; ++i)
+    leader_of(partition_id{i});
 }
 
 /// The receiver of maps may have ended already.
@@ -43,7 +38,7 @@ keyed_cluster::~keyed_cluster() {
     return;
   caf::anon_send_exit(watcher_, caf::exit_reason::kill);
   watcher_ = event_listener{};
-  nodes->scheduler.settle();
+  scheduler.settle();
 }
 
 // -- members --------------------------------------------------------------------------------------------------------
@@ -51,16 +46,16 @@ keyed_cluster::~keyed_cluster() {
 std::size_t keyed_cluster::add_node() {
   disks.push_back(std::make_shared<keyed_disk>());
   watches.push_back(std::make_shared<keyed_watch>());
-  return nodes->add_node();
+  return cluster::add_node();
 }
 
 membership keyed_cluster::members_of(std::size_t number) {
-  return nodes->await(nodes->ask<membership>(nodes->node(number), get_membership{}));
+  return answer(number, get_membership{});
 }
 
 cluster_roster keyed_cluster::roster() {
   cluster_roster latest;
-  for (auto i : nodes->up())
+  for (auto i : up())
     if (auto x = members_of(i).roster; x.version > latest.version)
       latest = std::move(x);
   return latest;
@@ -88,14 +83,14 @@ bool keyed_cluster::wait_for_voters(const std::vector<std::size_t>& numbers) {
     if (!std::ranges::all_of(numbers, knows))
       return false;
     std::size_t led = 0;
-    const auto now = map();
+    const auto latest = map();
     for (auto i : numbers)
-      for (const auto& x : nodes->await(nodes->ask<node_status>(nodes->node(i), get_status{})).partitions)
-        if (x.role == raft_role::leader && !follows(x, now))
+      for (const auto& x : answer(i, get_status{}).partitions)
+        if (x.role == raft_role::leader && !follows(x, latest))
           return false;
         else if (x.role == raft_role::leader)
           ++led;
-    auto all = now.partitions;
+    auto all = latest.partitions;
     std::erase_if(all, [](const partition_info& x) { return x.state == partition_state::removed; });
     return led == all.size() + 1;
   };
@@ -105,12 +100,12 @@ bool keyed_cluster::wait_for_voters(const std::vector<std::size_t>& numbers) {
 // -- the map ------------------------------------------------------------------------------------------------------
 
 partition_map keyed_cluster::map_of(std::size_t number) {
-  return nodes->await(nodes->ask<partition_map>(nodes->node(number), get_partition_map{}));
+  return answer(number, get_partition_map{});
 }
 
 partition_map keyed_cluster::map() {
   partition_map latest;
-  for (auto i : nodes->up())
+  for (auto i : up())
     if (auto x = map_of(i); x.version > latest.version)
       latest = std::move(x);
   return latest;
@@ -120,14 +115,14 @@ partition_map keyed_cluster::map() {
 change_result keyed_cluster::change(change_partitions what, std::size_t number) {
   what.wait = false;
   for (auto tries = 0; tries < 200; ++tries) {
-    auto up = nodes->up();
-    auto to = number != 0 ? number : up[static_cast<std::size_t>(tries) % up.size()];
-    auto answer = nodes->ask<change_result>(nodes->node(to), what);
+    auto running = up();
+    auto to = number != 0 ? number : running[static_cast<std::size_t>(tries) % running.size()];
+    auto answer = ask<change_result>(node(to), what);
     run([&] { return answer->done(); }, 1min);
-    cluster::require(answer->value.has_value(), "a change of the map is answered");
+    require(answer->value.has_value(), "a change of the map is answered");
     if (!is_transient(answer->value->code))
       return *answer->value;
-    nodes->scheduler.run_for(50ms);
+    scheduler.run_for(50ms);
   }
   throw testing::cluster_failure{"a change of the map was not accepted in two hundred tries"};
 }
@@ -142,7 +137,7 @@ change_result keyed_cluster::await_end(operation_id id) {
     const auto* found = x.find(id);
     return found != nullptr && is_over(found->phase);
   };
-  cluster::require(wait_for_map(is_ended), "operation " + to_string(id) + " ends");
+  require(wait_for_map(is_ended), "operation " + to_string(id) + " ends");
   return change(await_operation(id));
 }
 
@@ -156,7 +151,7 @@ bool keyed_cluster::wait_for_map(const std::function<bool(const partition_map&)>
 }
 
 void keyed_cluster::watch_maps(std::function<void(const partition_map&)> note) {
-  watcher_ = nodes->system->spawn([note](event_listener::pointer) -> event_listener::behavior_type {
+  watcher_ = system->spawn([note](event_listener::pointer) -> event_listener::behavior_type {
     return {[](const restore_started&) {},
             [](const restore_finished&) {},
             [](const replication_error&) {},
@@ -166,12 +161,12 @@ void keyed_cluster::watch_maps(std::function<void(const partition_map&)> note) {
             [note](const partition_map_changed& y) { note(*y.map); },
             [](const join_progress&) {}};
   });
-  for (auto i : nodes->up())
+  for (auto i : up())
     watch_maps_of(i);
 }
 
 void keyed_cluster::watch_maps_of(std::size_t number) {
-  caf::anon_send(nodes->node(number), subscribe{watcher_});
+  caf::anon_send(node(number), subscribe{watcher_});
 }
 
 // -- writes -------------------------------------------------------------------------------------------------------
@@ -189,10 +184,10 @@ void keyed_cluster::put(const std::string& key, const std::string& word) {
   for (auto tries = 0; tries < 1000; ++tries) {
     if (const auto known = map(); const auto* owner = known.route(request.key_hash)) {
       request.partition = owner->id;
-      auto up = nodes->up();
-      for (auto i : up) {
-        auto answer = nodes->ask<propose_result>(nodes->node(i), request);
-        nodes->scheduler.run_until([&] { return answer->done(); }, 1min);
+      auto running = up();
+      for (auto i : running) {
+        auto answer = ask<propose_result>(node(i), request);
+        scheduler.run_until([&] { return answer->done(); }, 1min);
         if (answer->value && answer->value->code == status::success) {
           words_of_[key].push_back(word);
           words_.insert(word);
@@ -200,7 +195,7 @@ void keyed_cluster::put(const std::string& key, const std::string& word) {
         }
       }
     }
-    nodes->scheduler.run_for(20ms);
+    scheduler.run_for(20ms);
   }
   throw testing::cluster_failure{"\"" + key + "=" + word + "\" was not acknowledged in a thousand tries"};
 }
@@ -228,30 +223,30 @@ void keyed_cluster::pump(writer& x) {
     x.key = x.name + std::to_string(x.next % 17) + "/k";
     x.request = request_for(x.key, x.word, ++last_client_);
   }
-  auto up = nodes->up();
-  if (up.empty())
+  auto running = up();
+  if (running.empty())
     return;
   // An old map is sufficient, because a partition refuses keys that it does not own.
-  auto to = up[++x.tries % up.size()];
+  auto to = running[++x.tries % running.size()];
   auto answer = std::make_shared<testing::pending<propose_result>>();
   x.answer = answer;
-  auto node = nodes->node(to);
-  auto asked = nodes->ask<partition_map>(node, get_partition_map{});
-  nodes->scheduler.run_until([&] { return asked->done(); }, 1s);
+  auto receiver = node(to);
+  auto asked = ask<partition_map>(receiver, get_partition_map{});
+  scheduler.run_until([&] { return asked->done(); }, 1s);
   const auto* owner = asked->value ? asked->value->route(x.request.key_hash) : nullptr;
   if (owner == nullptr) {
     answer->error = caf::make_error(caf::sec::runtime_error);
     return;
   }
   x.request.partition = owner->id;
-  x.answer = nodes->ask<propose_result>(node, x.request);
+  x.answer = ask<propose_result>(receiver, x.request);
 }
 
 /// Writers continue meanwhile. Virtual time must pass between their requests.
 bool keyed_cluster::run(const std::function<bool()>& condition, std::chrono::milliseconds limit) {
   for (auto waited = 0ms; waited < limit; waited += 5ms) {
     pump_all();
-    if (nodes->scheduler.run_until(condition, 5ms))
+    if (scheduler.run_until(condition, 5ms))
       return true;
   }
   return false;
@@ -271,7 +266,7 @@ void keyed_cluster::end_writers() {
       ending_ = false;
       return;
     }
-    nodes->scheduler.run_for(5ms);
+    scheduler.run_for(5ms);
   }
   std::string reasons;
   for (const auto& x : writers_)
@@ -289,14 +284,14 @@ partition_id keyed_cluster::holder_of(std::size_t number, const std::string& key
     const auto* info = known.find(partition);
     if (info == nullptr || info->state == partition_state::removed || !state.keys.contains(key))
       continue;
-    cluster::require(!result, "only one partition has " + key);
+    require(!result, "only one partition has " + key);
     result = partition;
   }
   return result;
 }
 
 std::vector<std::size_t> keyed_cluster::hosts_of(const partition_info& x) const {
-  auto result = nodes->up();
+  auto result = up();
   std::erase_if(result, [&](std::size_t i) { return !x.placement.hosts(node_id{i}); });
   return result;
 }
@@ -306,7 +301,7 @@ std::string keyed_cluster::difference() {
   for (const auto& x : known.operations)
     if (!is_over(x.phase))
       return "operation " + to_string(x.id) + " goes on: " + std::string{to_string(x.phase)};
-  for (auto i : nodes->up())
+  for (auto i : up())
     if (map_of(i) != known)
       return "node " + std::to_string(i) + " has another map";
   for (const auto& x : known.partitions) {
@@ -331,24 +326,24 @@ std::string keyed_cluster::difference() {
 
 void keyed_cluster::check() {
   for (auto waited = 0ms; waited < 2min && !difference().empty(); waited += 50ms)
-    nodes->scheduler.run_for(50ms);
+    scheduler.run_for(50ms);
   if (auto wrong = difference(); !wrong.empty())
     throw testing::cluster_failure{wrong};
   const auto known = map();
   for (const auto& [key, words] : words_of_) {
     const auto* owner = known.route(route_key(key));
-    cluster::require(owner != nullptr, key + " has an owner");
+    require(owner != nullptr, key + " has an owner");
     auto held = disks[hosts_of(*owner).front() - 1]->states[owner->id].keys[key];
     for (const auto& word : words)
-      cluster::require(std::ranges::count(held, word) == 1, "\"" + key + "=" + word + "\" stands "
-                                                              + std::to_string(std::ranges::count(held, word))
-                                                              + " times in partition " + to_string(owner->id));
+      require(std::ranges::count(held, word) == 1, "\"" + key + "=" + word + "\" stands "
+                                                     + std::to_string(std::ranges::count(held, word))
+                                                     + " times in partition " + to_string(owner->id));
   }
   for (const auto& x : known.partitions)
     if (x.routed && x.state != partition_state::removed)
       for (const auto& [key, words] : disks[hosts_of(x).front() - 1]->states[x.id].keys)
-        cluster::require(words.empty() || x.range.contains(route_key(key)),
-                         key + " does not belong to partition " + to_string(x.id));
+        require(words.empty() || x.range.contains(route_key(key)),
+                key + " does not belong to partition " + to_string(x.id));
 }
 
 } // namespace cluster_test

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/caf/caf_generation.hpp"
 #include "kommander/call.hpp"
 
 namespace cluster_test {

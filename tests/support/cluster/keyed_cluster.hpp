@@ -1,4 +1,4 @@
-/// A cluster of keyed stores for splits and merges under writes. It checks that no word is lost, duplicated or in a
+/// The fixture with keyed stores, for splits and merges under writes. It checks that no word is lost, duplicated or in a
 /// wrong partition.
 #pragma once
 
@@ -9,9 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "kommander/kommander.hpp"
-#include "kommander/testing/cluster.hpp"
-#include "tests/cluster/keyed_store.hpp"
+#include "tests/support/cluster/keyed_store.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
 
 namespace cluster_test {
 
@@ -20,20 +19,15 @@ using kommander::change_result;
 using kommander::partition_id;
 using kommander::partition_map;
 using kommander::testing::cluster;
-using kommander::testing::pending_ptr;
 
-class keyed_cluster {
+/// Its nodes run, and each partition has a leader.
+class keyed_cluster : public test_cluster {
 public:
-  struct options {
-    std::uint64_t seed = 1;
-    std::size_t nodes = 3; ///< Initial members.
-    std::uint32_t partitions = 1;
-    std::function<void(kommander::raft_config&)> adjust = {}; ///< May be empty.
-    bool divisible = true; ///< False: the state machines are only `full_state_machine`.
-  };
+  /// An indivisible state machine is only a `full_state_machine`.
+  enum machine_kind { divisible, indivisible };
 
-  explicit keyed_cluster(options x);
-  ~keyed_cluster();
+  explicit keyed_cluster(const kommander::testing::cluster_options& options, machine_kind kind = divisible);
+  ~keyed_cluster() override;
 
   // -- members ------------------------------------------------------------------------------------------------------
 
@@ -103,7 +97,6 @@ public:
 
   std::vector<std::shared_ptr<keyed_disk>> disks;
   std::vector<std::shared_ptr<keyed_watch>> watches;
-  std::unique_ptr<cluster> nodes;
 
 private:
   struct writer {

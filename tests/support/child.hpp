@@ -9,10 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace process_test {
-
-/// Longer than any operation on a busy machine. Only a failing test waits this long.
-inline constexpr std::chrono::seconds patience{40};
+namespace kommander::test {
 
 /// End of a process.
 struct ending {
@@ -24,7 +21,7 @@ struct ending {
 
 struct child_options {
   std::vector<std::string> arguments; ///< Program and its arguments.
-  std::string output;                 ///< File to which both outputs are appended.
+  std::string output;                 ///< File to which both outputs are appended. Empty: those of this process.
   bool without_privilege = false;     ///< True if file permissions apply to the child even if the test runs as root.
   int name_space = -1;                ///< Descriptor of the child's network namespace. -1: that of this thread.
 };
@@ -73,40 +70,4 @@ private:
   pid_t pid_ = 0;
 };
 
-/// Folder that is removed with its content at the end, unless KOMMANDER_KEEP is in the environment.
-class scratch_folder {
-public:
-  scratch_folder();
-  ~scratch_folder();
-  scratch_folder(const scratch_folder&) = delete;
-  scratch_folder& operator=(const scratch_folder&) = delete;
-
-  [[nodiscard]] std::string operator/(const std::string& name) const {
-    return path_ + "/" + name;
-  }
-
-  /// Lets the folder stay, as KOMMANDER_KEEP does.
-  void keep() noexcept {
-    is_kept_ = true;
-  }
-
-private:
-  std::string path_;
-  bool is_kept_ = false;
-};
-
-/// Returns the path `built` of a program, or that of its copy in the folder KOMMANDER_PROGRAMS of the environment.
-std::string program_path(const std::string& built);
-
-/// Returns an address in 127.0.0.0/8 that only this process uses. So its ports are free, and remain free while a node
-/// is down.
-std::string own_address();
-
-/// Returns a port on `own_address` that this process has not used before.
-std::uint16_t next_port();
-
-/// Returns the content of a file, or its last `lines`.
-std::string read_file(const std::string& path);
-std::string last_lines(const std::string& path, std::size_t lines);
-
-} // namespace process_test
+} // namespace kommander::test

@@ -1,4 +1,4 @@
-#include "tests/unit/net/certificates.hpp"
+#include "tests/support/certificates.hpp"
 
 #include <atomic>
 #include <fstream>

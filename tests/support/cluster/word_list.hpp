@@ -1,10 +1,10 @@
-/// A cluster with nodes that keep a list of words for each key, in a `keyed_map`.
+/// The fixture with state machines that keep a list of words for each key, in a `keyed_map`.
 #pragma once
 
 #include <string>
 
 #include "kommander/keyed_state.hpp"
-#include "kommander/testing/cluster.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
 
 namespace cluster_test {
 
@@ -25,26 +25,11 @@ struct word_list : kommander::keyed_map {
   }
 };
 
-struct word_cluster : kommander::testing::cluster {
-  static constexpr kommander::partition_id p{1};
-
-  explicit word_cluster(kommander::testing::cluster_options options = {}) : cluster{make, std::move(options)} {
+/// Its nodes run, and partition 1 has a leader.
+struct word_cluster : test_cluster {
+  explicit word_cluster(kommander::testing::cluster_options options = {}) : test_cluster{make, std::move(options)} {
     start_all();
     leader_of(p);
-  }
-
-  /// Returns a running node that does not lead partition 1.
-  std::size_t follower() {
-    auto leads = leader_of(p);
-    for (auto number : up())
-      if (number != leads)
-        return number;
-    throw kommander::testing::cluster_failure{"all nodes lead"};
-  }
-
-  template <class Answer, class Request>
-  Answer get(std::size_t number, Request request) {
-    return await(ask<Answer>(node(number), std::move(request)));
   }
 
   static kommander::machine_handle make(caf::actor_system& system, std::size_t) {

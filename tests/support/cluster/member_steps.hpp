@@ -5,27 +5,27 @@
 
 #include <algorithm>
 
-#include "tests/cluster/keyed_cluster.hpp"
+#include "tests/support/cluster/keyed_cluster.hpp"
 
 namespace cluster_test {
 
 inline kommander::operation_result join_of(keyed_cluster& x, std::size_t number) {
-  auto answer = x.nodes->ask<kommander::operation_result>(x.nodes->node(number), kommander::join{});
+  auto answer = x.ask<kommander::operation_result>(x.node(number), kommander::join{});
   x.run([&] { return answer->done(); }, std::chrono::seconds{60});
-  return x.nodes->await(answer);
+  return x.await(answer);
 }
 
 inline kommander::membership_result change_of(keyed_cluster& x, std::size_t number,
                                               const kommander::change_membership& what) {
-  auto answer = x.nodes->ask<kommander::membership_result>(x.nodes->node(number), what);
+  auto answer = x.ask<kommander::membership_result>(x.node(number), what);
   x.run([&] { return answer->done(); }, std::chrono::seconds{120});
-  return x.nodes->await(answer);
+  return x.await(answer);
 }
 
 /// Adds a node, and waits until it is a voter.
 inline std::size_t grow(keyed_cluster& x) {
   auto number = x.add_node();
-  CAF_REQUIRE(x.nodes->start(number).ok());
+  CAF_REQUIRE(x.start(number).ok());
   auto joined = join_of(x, number);
   CAF_CHECK_EQUAL(joined.reason, "");
   CAF_CHECK(joined.code == kommander::status::success);
@@ -37,8 +37,8 @@ inline kommander::roster_version start_with_empty_disks(keyed_cluster& x, const 
   auto before = x.roster().version;
   for (auto number : numbers) {
     *x.disks[number - 1] = {};
-    x.nodes->replace_disk(number);
-    CAF_REQUIRE(x.nodes->start(number).ok());
+    x.replace_disk(number);
+    CAF_REQUIRE(x.start(number).ok());
   }
   return before;
 }

@@ -1,4 +1,4 @@
-/// A cluster in virtual time (kommander/testing/cluster.hpp) with state machines that record their entries.
+/// The fixture with state machines that record their entries. The test starts the nodes.
 #pragma once
 
 #include <functional>
@@ -6,14 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "kommander/kommander.hpp"
-#include "kommander/testing/cluster.hpp"
-#include "tests/cluster/journal.hpp"
+#include "tests/support/cluster/journal.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
 
 namespace cluster_test {
-
-using kommander::testing::pending;
-using kommander::testing::pending_ptr;
 
 struct cluster_options {
   std::size_t nodes = 3;
@@ -24,10 +20,7 @@ struct cluster_options {
   machine_hooks hooks;                                 ///< Of all state machines.
 };
 
-/// All events of a subscriber as text, in order.
-using event_log = std::shared_ptr<std::vector<std::string>>;
-
-class virtual_cluster : public kommander::testing::cluster {
+class virtual_cluster : public test_cluster {
 public:
   explicit virtual_cluster(cluster_options options);
   ~virtual_cluster() override;
@@ -47,9 +40,6 @@ public:
   void propose_surely(kommander::partition_id partition, const std::string& payload) {
     cluster::propose_surely(partition, "test", payload);
   }
-
-  /// Subscribes to all events of node `number`. Directly after its start, no event is lost.
-  event_log listen(std::size_t number);
 
   void check_replicas() override;
 
