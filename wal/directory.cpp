@@ -10,9 +10,8 @@
 #include <cstring>
 #include <filesystem>
 
-#include "actors/common/log.hpp"
 #include "actors/common/descriptors.hpp"
-#include "actors/common/library_logger.hpp"
+#include "actors/common/log.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {
@@ -101,9 +100,7 @@ result<done> sync_directory(const std::string& path) {
 }
 
 std::shared_ptr<spdlog::logger> storage_logger() {
-  constexpr auto name = "kommander.wal";
-  auto own = spdlog::get(name);
-  return own ? own : make_library_logger(name);
+  return component_logger("wal");
 }
 
 void warn_about_missing_syncs(const std::string& path) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <exception>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -12,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "actors/common/sorted_map.hpp"
 #include "kommander/wal.hpp"
 #include "wal/end_mark.hpp"
 #include "wal/format/keys.hpp"
@@ -68,7 +68,7 @@ public:
   }
 
 protected:
-  using tail_map = sorted_map<partition_id, log_tail>;
+  using tail_map = std::map<partition_id, log_tail>;
 
   struct record_access {
     record_map* records;

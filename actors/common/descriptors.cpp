@@ -53,6 +53,16 @@ std::size_t count_open_descriptors() {
   return unknown ? 0 : static_cast<std::size_t>(std::distance(begin(all), end(all)));
 }
 
+bool sync_path(const std::string& path) {
+  auto file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  auto synced = file >= 0 && ::fsync(file) == 0;
+  auto error = errno;
+  if (file >= 0)
+    ::close(file);
+  errno = error;
+  return synced;
+}
+
 descriptor_limit raise_descriptor_limit(std::size_t wanted) {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)

@@ -1,7 +1,8 @@
-/// File descriptors of this process: their limit, and the behaviour when none is left. Free of CAF.
+/// File descriptors of this process: their limit, the behaviour when none is left, and syncs. Free of CAF.
 #pragma once
 
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace kommander {
@@ -19,6 +20,9 @@ bool is_among_last_descriptors(int descriptor, std::size_t spared);
 
 /// Returns the number of open descriptors, also if none is left.
 std::size_t count_open_descriptors();
+
+/// Makes a file or the names in a folder durable. False: `errno` has the cause.
+[[nodiscard]] bool sync_path(const std::string& path);
 
 /// Soft limit RLIMIT_NOFILE before and after a change.
 struct descriptor_limit {

@@ -1,15 +1,15 @@
 #include "actors/keyed_state/state_file.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
 #include <xxhash.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 
+#include "actors/common/descriptors.hpp"
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander {
@@ -20,17 +20,6 @@ constexpr std::string_view file_mark = "kommander keyed state 1\n";
 
 failure system_failure(const std::string& what, const std::string& path) {
   return {status::storage_failed, what + " " + path + ": " + std::strerror(errno)};
-}
-
-/// Makes a file or the names in a folder durable.
-bool sync_path(const std::string& path) {
-  auto file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  auto synced = file >= 0 && ::fsync(file) == 0;
-  auto error = errno;
-  if (file >= 0)
-    ::close(file);
-  errno = error;
-  return synced;
 }
 
 std::uint64_t hash_of(std::string_view content, log_index index, std::uint64_t cluster) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 
+#include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
 
@@ -92,9 +93,7 @@ result<std::optional<state_file>> state_file::open(const std::string& path) {
   found.file_ = std::move(*opened);
   std::array<char, length_bytes> head{};
   found.file_.read(head.data(), head.size());
-  std::size_t length = 0;
-  for (std::size_t i = 0; i < head.size(); ++i)
-    length |= std::size_t{static_cast<std::uint8_t>(head[i])} << (8 * i);
+  auto length = read_little_endian({head.data(), head.size()});
   if (error || !found.file_ || length > std::min<std::uint64_t>(size - length_bytes, library_bytes_max))
     return damaged_file(path, "it ends within the library's state");
   std::string content(length, '\0');

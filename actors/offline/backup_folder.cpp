@@ -1,8 +1,5 @@
 #include "actors/offline/backup_folder.hpp"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -13,11 +10,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/offline/backup_files.hpp"
+#include "actors/common/descriptors.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/running_digest.hpp"
 #include "actors/node/hosted_record.hpp"
+#include "actors/offline/backup_files.hpp"
 
 namespace kommander {
 
@@ -149,12 +147,10 @@ result<json> describe(const std::string& folder, const backup_report& report) {
 }
 
 result<done> synced(const std::string& path) {
-  auto file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  auto is_synced = file >= 0 && ::fsync(file) == 0;
+  if (sync_path(path))
+    return done{};
   std::string why = std::strerror(errno);
-  if (file >= 0)
-    ::close(file);
-  return is_synced ? result<done>{done{}} : failure{status::storage_failed, "cannot sync " + path + ": " + why};
+  return failure{status::storage_failed, "cannot sync " + path + ": " + why};
 }
 
 /// Syncs all files before the manifest exists, and the manifest before it has its name.

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 
 #include "actors/common/ring_queue.hpp"
-#include "actors/common/sorted_map.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -128,6 +128,6 @@ private:
 };
 
 /// Ordered, so that the simulator can repeat a run.
-using progress_map = sorted_map<node_id, progress>;
+using progress_map = std::map<node_id, progress>;
 
 } // namespace kommander

@@ -18,7 +18,7 @@ namespace kommander {
 void raft_core::start_quarantine(const raft_core_start& start) {
   constexpr auto number_max = std::numeric_limits<std::int64_t>::max();
   quarantine_.nonce =
-    static_cast<std::uint64_t>(jitter_source{start.seed}.between(1, number_max) ^ now_.time_since_epoch().count());
+    static_cast<std::uint64_t>(seeded_random{start.seed}.between(1, number_max) ^ now_.time_since_epoch().count());
   quarantine_.settled = !start.verify;
   doubts_ = replica_doubts{state_.unconfirmed};
   doubts_.machine_holds(start.applied);

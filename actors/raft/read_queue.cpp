@@ -1,15 +1,9 @@
 #include "actors/raft/read_queue.hpp"
 
-#include <algorithm>
-
 namespace kommander {
 
 void read_queue::add(proposal_id id, read_policy policy, time_point deadline) {
   reads_.push_back({id, policy, deadline, 0, {}});
-}
-
-lazy_deque<read_queue::waiting_read>::iterator read_queue::first_open() noexcept {
-  return reads_.begin() + static_cast<std::ptrdiff_t>(confirmed_);
 }
 
 std::uint64_t read_queue::oldest_attempt() const noexcept {
@@ -17,18 +11,18 @@ std::uint64_t read_queue::oldest_attempt() const noexcept {
 }
 
 void read_queue::begin(std::uint64_t attempt) {
-  for (auto read = reads_.rbegin(); read != reads_.rend() && read->attempt == 0; ++read)
-    read->attempt = attempt;
+  for (auto i = reads_.size(); i > 0 && reads_[i - 1].attempt == 0; --i)
+    reads_[i - 1].attempt = attempt;
 }
 
 void read_queue::confirm(std::uint64_t attempt, log_index index) {
-  for (auto read = first_open(); read != reads_.end() && read->attempt != 0 && read->attempt <= attempt;
-       ++read, ++confirmed_)
-    read->index = index;
+  for (; oldest_attempt() != 0 && oldest_attempt() <= attempt; ++confirmed_)
+    reads_[confirmed_].index = index;
 }
 
 void read_queue::forget_attempts() {
-  std::for_each(first_open(), reads_.end(), [](waiting_read& read) { read.attempt = 0; });
+  for (auto i = confirmed_; i < reads_.size(); ++i)
+    reads_[i].attempt = 0;
 }
 
 template <class Predicate>
@@ -38,6 +32,8 @@ std::vector<settled_read> read_queue::take_front(Predicate leaves) {
     result.push_back({reads_.front().id, reads_.front().index});
     confirmed_ -= confirmed_ > 0 ? 1 : 0;
   }
+  if (reads_.empty())
+    reads_.clear(); // an idle partition keeps no memory
   return result;
 }
 
@@ -51,12 +47,15 @@ std::vector<settled_read> read_queue::take_expired(time_point now) {
 
 std::vector<settled_read> read_queue::take_unconfirmed(read_policy policy) {
   std::vector<settled_read> result;
-  auto leaves = [&](const waiting_read& x) {
-    if (x.policy == policy)
-      result.push_back({x.id, {}});
-    return x.policy == policy;
-  };
-  reads_.erase(std::remove_if(first_open(), reads_.end(), leaves), reads_.end());
+  auto kept = confirmed_;
+  for (auto i = confirmed_; i < reads_.size(); ++i) {
+    if (reads_[i].policy == policy)
+      result.push_back({reads_[i].id, {}});
+    else
+      reads_[kept++] = reads_[i];
+  }
+  while (reads_.size() > kept)
+    reads_.pop_back();
   return result;
 }
 

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "actors/raft/lazy_deque.hpp"
+#include "actors/common/ring_queue.hpp"
 #include "actors/raft/proposal_callers.hpp"
 
 namespace kommander {
@@ -76,13 +76,11 @@ private:
   };
 
   /// Returns the first unconfirmed read.
-  [[nodiscard]] lazy_deque<waiting_read>::iterator first_open() noexcept;
-
   /// Removes reads from the front while `leaves` returns true.
   template <class Predicate>
   std::vector<settled_read> take_front(Predicate leaves);
 
-  lazy_deque<waiting_read> reads_;
+  ring_queue<waiting_read> reads_;
   std::size_t confirmed_ = 0; ///< Number of confirmed reads, at the front of the queue.
 };
 

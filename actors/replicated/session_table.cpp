@@ -115,7 +115,7 @@ void session_table::remove_if(Condition is_removed) {
   for (const auto& [client, each] : sessions_)
     if (each.is_dated() && is_removed(client, each))
       floor_ = std::max(floor_, each.last);
-  sessions_.erase_if([&](const auto& each) { return is_removed(each.first, each.second); });
+  std::erase_if(sessions_, [&](const auto& each) { return is_removed(each.first, each.second); });
 }
 
 /// Returns the sessions that count, except for `spared` and the newest ones, `kept` in all. Ascending.
@@ -170,19 +170,9 @@ void session_table::add(session_table other) {
   other.refuse_up_to(floor_, *this);
   refuse_up_to(their_floor, other);
   top_ = std::max(top_, other.top_);
-  sorted_map<client_id, session> all; // filled in ascending order, because an insertion in the middle is slow
-  auto own = sessions_.begin();
-  auto take_own_up_to = [&](client_id last) {
-    for (; own != sessions_.end() && own->first <= last; ++own)
-      all.try_emplace(own->first, own->second);
-  };
-  for (const auto& [client, theirs] : other.sessions_) {
-    take_own_up_to(client);
-    if (auto [mine, is_new] = all.try_emplace(client, theirs); !is_new)
+  for (const auto& [client, theirs] : other.sessions_)
+    if (auto [mine, is_new] = sessions_.try_emplace(client, theirs); !is_new)
       unite(mine->second, theirs);
-  }
-  take_own_up_to(client_id{UINT64_MAX});
-  sessions_ = std::move(all);
   make_room(limits_.with_results, {});
 }
 

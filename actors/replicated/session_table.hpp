@@ -11,10 +11,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "actors/common/dated_sequence.hpp"
-#include "actors/common/sorted_map.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/proposals.hpp"
@@ -118,7 +118,7 @@ private:
     std::uint64_t seen = 0;      ///< Last request, in milliseconds of the log's time.
     std::uint64_t forgotten = 0; ///< Results up to this sequence were dropped.
     std::uint64_t last = 0;      ///< Highest applied sequence.
-    sorted_map<std::uint64_t, result> results;
+    std::map<std::uint64_t, result> results;
 
     [[nodiscard]] bool is_dated() const noexcept {
       return last >= dated_sequence_min;
@@ -157,7 +157,7 @@ private:
   limits limits_;
   std::uint64_t floor_ = 0; ///< Highest sequence of the removed dated sessions.
   std::uint64_t top_ = 0;   ///< Highest sequence of all sessions, and at least the floor.
-  sorted_map<client_id, session> sessions_;
+  std::map<client_id, session> sessions_;
 };
 
 } // namespace kommander

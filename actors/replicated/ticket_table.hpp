@@ -4,11 +4,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
 
-#include "actors/raft/lazy_deque.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/partition_map.hpp"
@@ -144,7 +144,7 @@ private:
   std::map<hlc_timestamp, undecided> open_;
   std::size_t open_bytes_ = 0;
   std::map<hlc_timestamp, decided> decided_;
-  lazy_deque<hlc_timestamp> decided_order_;     ///< Oldest first.
+  std::list<hlc_timestamp> decided_order_;      ///< Oldest first.
   std::map<hlc_timestamp, partition_id> moved_; ///< Tickets that have left with the last move.
 };
 

@@ -18,7 +18,7 @@ Member& existing(Member* found) {
 
 } // namespace
 
-std::vector<node_id> member_list::set(const std::vector<node_id>& members, time_point now, swim_random& random) {
+std::vector<node_id> member_list::set(const std::vector<node_id>& members, time_point now, seeded_random& random) {
   std::vector<node_id> wanted{members};
   std::ranges::sort(wanted);
   std::vector<node_id> gone;
@@ -147,7 +147,7 @@ rumour member_list::belief(node_id id) const {
 
 // -- the next members to ping ---------------------------------------------------------------------------------------
 
-node_id member_list::next_in_round(node_id spared, swim_random& random) {
+node_id member_list::next_in_round(node_id spared, seeded_random& random) {
   for (std::size_t i = 0; i < 3; ++i) { // `spared` may be the last of one round and the first of the next
     if (next_ >= round_.size()) {
       random.shuffle(round_);

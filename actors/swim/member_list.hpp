@@ -4,10 +4,10 @@
 #include <optional>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/swim/liveness.hpp"
 #include "actors/swim/suspicion.hpp"
 #include "actors/swim/swim_message.hpp"
-#include "actors/swim/swim_random.hpp"
 
 namespace kommander {
 
@@ -47,7 +47,7 @@ public:
 
   /// Sets the members, without this node. New ones count as alive, and get random positions in the round. Returns the
   /// removed members. Linear.
-  std::vector<node_id> set(const std::vector<node_id>& members, time_point now, swim_random& random);
+  std::vector<node_id> set(const std::vector<node_id>& members, time_point now, seeded_random& random);
 
   /// Returns null for this node, and for a node that is not a member.
   [[nodiscard]] swim_member* find(node_id id) noexcept;
@@ -70,7 +70,7 @@ public:
 
   /// Returns the next member of the round, which contains all members in a new random order each time (SWIM, section
   /// 4.3). Skips `spared`. 0: there is no other member.
-  node_id next_in_round(node_id spared, swim_random& random);
+  node_id next_in_round(node_id spared, seeded_random& random);
 
   /// Returns the next alive member above this node's id, or else the first one. So another node always watches each
   /// alive member. Linear in the members that are not alive.
@@ -81,7 +81,7 @@ public:
 
   /// Returns up to `count` random members that fulfil `predicate`. Linear.
   template <class Predicate>
-  std::vector<node_id> choose(std::size_t count, swim_random& random, Predicate predicate) const {
+  std::vector<node_id> choose(std::size_t count, seeded_random& random, Predicate predicate) const {
     std::vector<node_id> result;
     result.reserve(members_.size());
     for (const auto& member : members_)

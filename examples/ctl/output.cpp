@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <iostream>
@@ -15,42 +14,6 @@ namespace {
 
 constexpr std::size_t gap = 2;        ///< Blanks between two columns.
 constexpr std::size_t column_min = 8; ///< Minimum width of a column with cut texts.
-
-/// Returns the length of the UTF-8 character at the beginning of `text`. 0: there is none (RFC 3629, section 4).
-std::size_t character_length(std::string_view text) {
-  auto at = [text](std::size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0u; };
-  auto first = at(0);
-  std::size_t length = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
-  auto second_min = first == 0xe0 ? 0xa0u : first == 0xf0 ? 0x90u : 0x80u;
-  auto second_max = first == 0xed ? 0x9fu : first == 0xf4 ? 0x8fu : 0xbfu;
-  if (length > 1 && (at(1) < second_min || at(1) > second_max))
-    return 0;
-  for (std::size_t i = 2; i < length; ++i)
-    if ((at(i) & 0xc0) != 0x80)
-      return 0;
-  return length;
-}
-
-/// Returns the text as a JSON string. Bytes that are not UTF-8 become U+FFFD, because JSON has no other text.
-std::string json_text(std::string_view text) {
-  std::string result{"\""};
-  while (!text.empty()) {
-    auto c = static_cast<unsigned char>(text.front());
-    auto length = character_length(text);
-    if (c < 0x20) {
-      char escape[8];
-      std::snprintf(escape, sizeof escape, "\\u%04x", static_cast<unsigned>(c));
-      result += escape;
-    } else if (length == 0) {
-      result += "\\ufffd";
-    } else {
-      result += c == '"' || c == '\\' ? "\\" : "";
-      result += text.substr(0, length);
-    }
-    text.remove_prefix(std::max<std::size_t>(length, 1));
-  }
-  return result + "\"";
-}
 
 /// Returns the number of characters of a text in UTF-8.
 std::size_t width_of(std::string_view text) {
@@ -98,26 +61,26 @@ std::vector<std::size_t> widths_of(const table& content, std::size_t width) {
 
 // -- values ---------------------------------------------------------------------------------------------------------
 
-value::value(std::string_view text, tone colour) : text_{text}, json_{json_text(text)}, colour_{colour} {
+value::value(std::string_view text, tone colour) : text_{text}, json_(text), colour_{colour} {
   std::ranges::replace_if(
     text_, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' '); // a table has single lines
 }
 
 value value::array(const std::vector<value>& elements) {
   value result;
+  result.json_ = nlohmann::ordered_json::array();
   for (const auto& element : elements) {
     result.text_ += (result.text_.empty() ? "" : " ") + element.text_;
-    result.json_ += (result.json_.empty() ? "" : ",") + element.json_;
+    result.json_.push_back(element.json_);
   }
-  result.json_ = "[" + result.json_ + "]";
   return result;
 }
 
 value value::object(const members& content) {
   value result;
+  result.json_ = nlohmann::ordered_json::object();
   for (const auto& [key, member] : content)
-    result.json_ += (result.json_.empty() ? "" : ",") + json_text(key) + ":" + member.json_;
-  result.json_ = "{" + result.json_ + "}";
+    result.json_[key] = member.json_;
   return result;
 }
 

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <nlohmann/json.hpp>
+
 namespace ctl {
 
 enum class tone : std::uint8_t { plain, good, warning, bad, faint };
@@ -30,14 +32,14 @@ public:
 
   value(std::same_as<bool> auto x) // NOLINT: implicit on purpose
     : text_{x ? "yes" : "no"},
-      json_{x ? "true" : "false"} {
+      json_(x) {
     // nop
   }
 
   template <std::unsigned_integral Number>
   requires(!std::same_as<Number, bool>) value(Number x) // NOLINT: implicit on purpose
     : text_{std::to_string(x)},
-      json_{text_} {
+      json_(x) {
     // nop
   }
 
@@ -51,8 +53,9 @@ public:
     return text_;
   }
 
-  [[nodiscard]] const std::string& json() const noexcept {
-    return json_;
+  /// Returns one line. Bytes that are not UTF-8 become U+FFFD, because JSON has no other text.
+  [[nodiscard]] std::string json() const {
+    return json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
   }
 
   [[nodiscard]] tone colour() const noexcept {
@@ -63,7 +66,7 @@ private:
   value() = default;
 
   std::string text_;
-  std::string json_;
+  nlohmann::ordered_json json_;
   tone colour_ = tone::plain;
 };
 

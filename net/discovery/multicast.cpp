@@ -1,7 +1,7 @@
 // Discovery by UDP multicast: its options, and the thread between the socket and the core.
 #include <atomic>
-#include <random>
 
+#include "actors/common/entropy.hpp"
 #include "actors/common/times.hpp"
 #include "net/discovery/feed.hpp"
 #include "net/discovery/multicast_core.hpp"
@@ -90,15 +90,13 @@ public:
 
 private:
   multicast_core make_core(const multicast_settings& settings) {
-    std::random_device random;
-    auto instance = (std::uint64_t{random()} << 32) | random();
     auto mine = own_announcement(settings.context.self);
     interval_ = settings.options.interval;
     const auto& options = settings.options;
     return {{mine.node, mine.address},
-            instance,
+            draw_entropy(),
             {options.interval, options.forget_after, contacts_max},
-            std::minstd_rand{random()}};
+            seeded_random{draw_entropy()}};
   }
 
   void read_packets() {

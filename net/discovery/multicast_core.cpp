@@ -19,7 +19,7 @@ duration answer_delay_max(const multicast_rules& rules) {
 } // namespace
 
 multicast_core::multicast_core(const node_info& self, std::uint64_t instance, const multicast_rules& rules,
-                               std::minstd_rand random)
+                               seeded_random random)
   : self_{self.id, instance, self.address, true},
     rules_{rules},
     random_{random} {
@@ -75,7 +75,7 @@ void multicast_core::forget(time_point now) {
 }
 
 duration multicast_core::draw(duration low, duration high) {
-  return duration{std::uniform_int_distribution<duration::rep>{low.count(), high.count()}(random_)};
+  return duration{random_.between(low.count(), high.count())};
 }
 
 } // namespace kommander::net

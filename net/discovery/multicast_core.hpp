@@ -5,10 +5,10 @@
 #include <cstddef>
 #include <map>
 #include <optional>
-#include <random>
 #include <string>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "kommander/types.hpp"
 #include "net/discovery/packet.hpp"
 
@@ -30,7 +30,7 @@ public:
 
   /// Announces `self`. If its host is empty, receivers use the packet's source. `random` spreads the announcements of
   /// nodes that start at the same time.
-  multicast_core(const node_info& self, std::uint64_t instance, const multicast_rules& rules, std::minstd_rand random);
+  multicast_core(const node_info& self, std::uint64_t instance, const multicast_rules& rules, seeded_random random);
 
   /// Handles a packet from the address `source`.
   void hear(const announcement& received, const std::string& source, time_point now);
@@ -58,7 +58,7 @@ private:
 
   announcement self_;
   multicast_rules rules_;
-  std::minstd_rand random_;
+  seeded_random random_;
   std::map<node_id, entry> known_;
   std::optional<time_point> sent_; ///< Time of the last announcement.
   time_point next_{};

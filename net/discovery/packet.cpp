@@ -6,6 +6,7 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
+#include "actors/common/byte_order.hpp"
 #include "kommander/detail/encoding.hpp"
 #include "kommander/hash.hpp"
 
@@ -42,10 +43,6 @@ bool authenticate(std::string_view key, std::string_view content, code_type& out
               reinterpret_cast<const unsigned char*>(covered.data()), covered.size(), out.data(), &n)
            != nullptr
          && n == code_bytes;
-}
-
-std::uint64_t get_fixed(std::string_view x) {
-  return byte_reader{bytes::copy(x)}.get_fixed64();
 }
 
 std::variant<announcement, packet_refusal> decode_content(std::string_view content) {
@@ -88,7 +85,7 @@ std::variant<announcement, packet_refusal> decode_packet(std::string_view packet
   if (static_cast<std::uint8_t>(packet[version_at]) != packet_version)
     return packet_refusal::other_version;
   if (packet.size() < content_at
-      || get_fixed(packet.substr(checksum_at, sizeof(std::uint64_t))) != hash64(packet.substr(code_at)))
+      || read_little_endian(packet.substr(checksum_at, sizeof(std::uint64_t))) != hash64(packet.substr(code_at)))
     return packet_refusal::malformed;
   code_type code;
   auto content = packet.substr(content_at);

@@ -1,6 +1,6 @@
 /// A link within one process. It applies the simulated faults to each message, and delivers it when it is due.
-#include <random>
 
+#include "actors/common/seeded_random.hpp"
 #include "net/codec/message_codec.hpp"
 #include "net/in_process/network.hpp"
 #include "net/log.hpp"
@@ -48,7 +48,6 @@ private:
     raft_message message;
   };
 
-  bool happens(double probability);
   timespan draw(std::chrono::milliseconds from, std::chrono::milliseconds to);
   void on_send(link_send& batch);
   void accept(const raft_message& message, const network_faults& faults);
@@ -61,7 +60,7 @@ private:
   node_id self_;
   node_id peer_;
   std::size_t queue_bytes_max_;
-  std::mt19937_64 random_;
+  seeded_random random_;
   std::map<std::pair<time_point, std::uint64_t>, waiting_message> waiting_; ///< By due time and arrival.
   std::size_t waiting_bytes_ = 0;
   std::uint64_t arrivals_ = 0;
@@ -83,14 +82,8 @@ link_impl::behavior_type link_impl::make_behavior() {
   };
 }
 
-bool link_impl::happens(double probability) {
-  return probability > 0 && std::uniform_real_distribution<double>{0, 1}(random_) < probability;
-}
-
 timespan link_impl::draw(std::chrono::milliseconds from, std::chrono::milliseconds to) {
-  auto low = std::chrono::duration_cast<timespan>(from).count();
-  auto high = std::chrono::duration_cast<timespan>(to).count();
-  return timespan{high <= low ? low : std::uniform_int_distribution<timespan::rep>{low, high}(random_)};
+  return timespan{random_.between(timespan{from}.count(), timespan{to}.count())};
 }
 
 void link_impl::on_send(link_send& batch) {
@@ -101,15 +94,15 @@ void link_impl::on_send(link_send& batch) {
 }
 
 void link_impl::accept(const raft_message& message, const network_faults& faults) {
-  if (happens(faults.loss) || !network_->connected(self_, peer_)) {
+  if (random_.chance(faults.loss) || !network_->connected(self_, peer_)) {
     network_->count_dropped(1);
     ++status_.dropped_messages;
     return;
   }
-  auto copies = happens(faults.duplication) ? 2 : 1;
+  auto copies = random_.chance(faults.duplication) ? 2 : 1;
   for (auto i = 0; i < copies; ++i) {
     auto due = clock().now() + draw(faults.delay_min, faults.delay_max);
-    if (happens(faults.reordering)) {
+    if (random_.chance(faults.reordering)) {
       due += draw(std::chrono::milliseconds{1}, std::max(faults.delay_max, std::chrono::milliseconds{2}));
       put(message, due);
     } else {

@@ -57,16 +57,6 @@ std::string_view uri_of(const GENERAL_NAME& name) {
           static_cast<std::size_t>(ASN1_STRING_length(text))};
 }
 
-std::optional<unsigned char> hex_digit(char c) {
-  if (c >= '0' && c <= '9')
-    return static_cast<unsigned char>(c - '0');
-  if (c >= 'a' && c <= 'f')
-    return static_cast<unsigned char>(c - 'a' + 10);
-  if (c >= 'A' && c <= 'F')
-    return static_cast<unsigned char>(c - 'A' + 10);
-  return std::nullopt;
-}
-
 } // namespace
 
 result<certificate_name> read_name(const X509& certificate) {
@@ -136,12 +126,12 @@ result<fingerprint> parse_pin(std::string_view text) {
   for (auto c : text) {
     if (c == ':' || c == ' ')
       continue;
-    auto value = hex_digit(c);
-    if (!value || digits == out.size() * 2) {
+    auto value = OPENSSL_hexchar2int(static_cast<unsigned char>(c));
+    if (value < 0 || digits == out.size() * 2) {
       digits = 0;
       break;
     }
-    out[digits / 2] = static_cast<unsigned char>(out[digits / 2] << 4 | *value);
+    out[digits / 2] = static_cast<unsigned char>(out[digits / 2] << 4 | value);
     ++digits;
   }
   if (digits != out.size() * 2)

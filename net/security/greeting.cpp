@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/common/byte_order.hpp"
+
 namespace kommander::net {
 
 namespace {

@@ -78,18 +78,4 @@ void wipe(std::span<char> secret) noexcept {
   OPENSSL_cleanse(secret.data(), secret.size());
 }
 
-std::string big_endian(std::uint64_t number, std::size_t size) {
-  std::string out(size, '\0');
-  for (auto i = size; i > 0; --i, number >>= 8)
-    out[i - 1] = static_cast<char>(number & 0xff);
-  return out;
-}
-
-std::uint64_t read_big_endian(std::string_view from) noexcept {
-  std::uint64_t number = 0;
-  for (auto c : from)
-    number = (number << 8) | static_cast<std::uint8_t>(c);
-  return number;
-}
-
 } // namespace kommander::net

@@ -48,10 +48,6 @@ private:
 /// Overwrites a secret in memory.
 void wipe(std::span<char> secret) noexcept;
 
-/// Returns the lowest `size` bytes of `number`, the highest one first.
-std::string big_endian(std::uint64_t number, std::size_t size);
-std::uint64_t read_big_endian(std::string_view from) noexcept;
-
 inline std::string_view view_of(std::span<const unsigned char> octets) noexcept {
   return {reinterpret_cast<const char*>(octets.data()), octets.size()};
 }

@@ -1,5 +1,7 @@
 #include "net/security/records.hpp"
 
+#include "actors/common/byte_order.hpp"
+
 namespace kommander::net {
 
 record_writer::record_writer(const key_array& key) : hash_{key} {

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "actors/common/byte_order.hpp"
 #include "net/log.hpp"
 #include "net/security/greeting.hpp"
 #include "net/security/keys.hpp"

@@ -18,7 +18,7 @@ endfunction()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # the instrumented copies of templates come first
-  set(encoding actors/common/encoding.cpp actors/common/entry_type.cpp actors/common/hash.cpp actors/common/types.cpp
+  set(encoding actors/common/encoding.cpp actors/common/hash.cpp actors/common/types.cpp
       actors/common/status.cpp)
   set(vocabulary caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp common/log.cpp)
   list(TRANSFORM vocabulary PREPEND "${PROJECT_SOURCE_DIR}/actors/")
@@ -40,6 +40,6 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
                    net/security/secret_channel.cpp net/security/keys.cpp net/security/records.cpp net/security/greeting.cpp
                    net/log.cpp actors/common/address.cpp actors/common/config.cpp actors/common/heard_names.cpp
                    actors/common/log.cpp
-                   tests/unit/net/certificates.cpp ${encoding}
+                   tests/support/certificates.cpp ${encoding}
                    LINK OpenSSL::SSL spdlog::spdlog xxHash::xxhash)
 endif()

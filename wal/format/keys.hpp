@@ -1,13 +1,11 @@
 /// Keys of the records of a log on disk. See wal/format/record.hpp for the format.
 #pragma once
 
-#include <endian.h>
-
 #include <array>
-#include <cstring>
 #include <string>
 #include <string_view>
 
+#include "actors/common/byte_order.hpp"
 #include "kommander/types.hpp"
 #include "wal/format/record.hpp"
 
@@ -44,8 +42,7 @@ public:
 
 private:
   void put_big_endian(std::uint64_t number) noexcept {
-    number = htobe64(number);
-    std::memcpy(bytes_.data() + size_, &number, sizeof number);
+    write_big_endian({bytes_.data() + size_, sizeof number}, number);
     size_ += sizeof number;
   }
 
@@ -103,10 +100,7 @@ inline bool is_entry(std::string_view key) noexcept {
 }
 
 inline log_index index_of(std::string_view entry_key) noexcept {
-  std::uint64_t index = 0;
-  for (auto i = partition_prefix_bytes; i < entry_key.size(); ++i)
-    index = (index << 8) | static_cast<std::uint8_t>(entry_key[i]);
-  return log_index{index};
+  return log_index{read_big_endian(entry_key.substr(std::min(partition_prefix_bytes, entry_key.size())))};
 }
 
 /// Returns the key of a value of the node.

@@ -1,10 +1,8 @@
 #include "wal/format/record.hpp"
 
-#include <endian.h>
 #include <xxhash.h>
 
-#include <cstring>
-
+#include "actors/common/byte_order.hpp"
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander::wal_record {
@@ -35,9 +33,7 @@ verdict verify_checksum(std::string_view record) {
   if (record.size() < record_bytes_min)
     return verdict::too_short;
   auto body = record.substr(0, record.size() - checksum_bytes);
-  std::uint64_t stored = 0;
-  std::memcpy(&stored, record.data() + body.size(), checksum_bytes);
-  return le64toh(stored) == checksum_of(body) ? verdict::good : verdict::bad_checksum;
+  return read_little_endian(record.substr(body.size())) == checksum_of(body) ? verdict::good : verdict::bad_checksum;
 }
 
 /// Verifies what all records have in common, then lets `get_content` read the rest of the body. Its result is false if

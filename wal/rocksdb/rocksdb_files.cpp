@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/common/byte_order.hpp"
 #include "actors/common/disk_space.hpp"
 
 namespace kommander {
@@ -171,13 +172,6 @@ constexpr std::size_t read_blocks = 2;
 
 enum fragment_type : std::uint8_t { nothing = 0, full = 1, first = 2, middle = 3, last = 4 };
 
-std::uint64_t get_fixed(std::string_view from, std::size_t size) noexcept {
-  std::uint64_t number = 0;
-  for (auto i = size; i-- > 0;)
-    number = (number << 8) | static_cast<std::uint8_t>(from[i]);
-  return number;
-}
-
 using crc_tables = std::array<std::array<std::uint32_t, 256>, 8>;
 
 constexpr crc_tables make_crc_tables() noexcept {
@@ -199,7 +193,7 @@ std::uint32_t crc32c(std::string_view data) noexcept {
   static constexpr auto t = make_crc_tables();
   std::uint32_t crc = ~std::uint32_t{0};
   while (data.size() >= 8) {
-    auto word = get_fixed(data, 8) ^ crc;
+    auto word = read_little_endian(data.substr(0, 8)) ^ crc;
     crc = 0;
     for (std::size_t k = 0; k < 8; ++k)
       crc ^= t[7 - k][(word >> (8 * k)) & 0xff];
@@ -224,13 +218,13 @@ struct fragment {
 std::optional<fragment> fragment_at(std::string_view rest) noexcept {
   if (rest.size() < header_bytes)
     return std::nullopt;
-  auto length = get_fixed(rest.substr(4), 2);
+  auto length = read_little_endian(rest.substr(4, 2));
   auto type = static_cast<std::uint8_t>(rest[6]);
   if (type < full || type > last || length > rest.size() - header_bytes)
     return std::nullopt;
   auto crc = crc32c(rest.substr(6, length + 1));
   auto masked = ((crc >> 15) | (crc << 17)) + 0xa282ead8U;
-  if (masked != get_fixed(rest, 4))
+  if (masked != read_little_endian(rest.substr(0, 4)))
     return std::nullopt;
   return fragment{type, rest.substr(header_bytes, length)};
 }
@@ -314,8 +308,8 @@ private:
 
   /// Checks the complete header of `record`. Returns false if there is a gap before it.
   bool begin(const std::filesystem::path& file, pending_record& record) {
-    auto sequence = get_fixed(record.header, 8);
-    auto count = get_fixed(std::string_view{record.header}.substr(8), 4);
+    auto sequence = read_little_endian(record.header.substr(0, 8));
+    auto count = read_little_endian(record.header.substr(8, 4));
     // The first intact record has no expected number, but RocksDB never writes behind an incomplete record. The
     // exception is the empty record with which it ends a recovery, before it deletes the old files.
     if (next_ ? sequence > *next_ : break_ || (garbled_before_ && count > 0)) {

@@ -1,25 +1,20 @@
 #include "wal/segment/segment_format.hpp"
 
-#include <endian.h>
 #include <xxhash.h>
 
 #include <algorithm>
-#include <cstring>
 
-#include "kommander/detail/encoding.hpp"
+#include "actors/common/byte_order.hpp"
 
 namespace kommander::segment_format {
 
 namespace {
 
 constexpr std::string_view magic = "kommander segment log 1\n";
-constexpr std::size_t magic_name_bytes = 22; // up to the version
 constexpr std::size_t number_bytes = 8;
 
 std::uint64_t number_at(std::string_view text, std::size_t offset) noexcept {
-  std::uint64_t number = 0;
-  std::memcpy(&number, text.data() + offset, number_bytes);
-  return le64toh(number);
+  return read_little_endian({text.data() + offset, number_bytes});
 }
 
 bool has_index(action what) noexcept {
@@ -54,13 +49,6 @@ std::optional<header> decode_header(std::string_view file) {
   auto at = magic.size();
   return header{number_at(file, at), number_at(file, at + 8), number_at(file, at + 16), number_at(file, at + 24),
                 number_at(file, at + 32)};
-}
-
-std::string_view version_of(std::string_view file) {
-  if (file.size() < magic.size() || !file.starts_with(magic.substr(0, magic_name_bytes)))
-    return {};
-  auto version = file.substr(magic_name_bytes, 8);
-  return version.substr(0, version.find('\n'));
 }
 
 std::uint64_t salt_of(std::uint64_t log, std::uint64_t number) {
@@ -103,9 +91,6 @@ std::uint64_t directory_checksum(std::string_view directory, std::uint64_t place
 
 void encode(std::string& directory, const change& next) {
   byte_writer writer{directory};
-  if (next.what == action::entry) // the same bytes as below, in one step
-    return writer.put_varints(
-      {static_cast<std::uint8_t>(next.what), next.partition.value(), next.index.value(), next.size});
   writer.put_byte(static_cast<std::uint8_t>(next.what));
   if (next.what == action::metadata)
     writer.put_bytes(next.name);
@@ -117,56 +102,31 @@ void encode(std::string& directory, const change& next) {
     writer.put_varint(next.size);
 }
 
-inline std::uint64_t directory_reader::varint() {
-  std::uint64_t number = 0;
-  for (std::size_t i = 0; i < 10 && i < rest_.size(); ++i) {
-    auto next = static_cast<std::uint8_t>(rest_[i]);
-    number |= std::uint64_t{next & 0x7fu} << (7 * i);
-    if (next < 0x80) {
-      rest_.remove_prefix(i + 1);
-      return number;
-    }
-  }
-  ok_ = false;
-  return 0;
-}
-
 bool directory_reader::next(change& into) {
-  if (!ok_ || rest_.empty())
+  if (in_.remaining() == 0)
     return false;
-  auto tag = static_cast<std::uint8_t>(rest_.front());
-  rest_.remove_prefix(1);
-  ok_ = is_known(tag);
-  if (!ok_)
-    return false;
+  auto tag = in_.get_byte();
+  in_.require(is_known(tag));
   into = {};
   into.what = static_cast<action>(tag);
-  if (into.what == action::metadata) {
-    auto size = varint();
-    ok_ = ok_ && size <= rest_.size();
-    if (!ok_)
-      return false;
-    into.name = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-  } else {
-    into.partition = partition_id{varint()};
-  }
+  if (into.what == action::metadata)
+    into.name = in_.get_view();
+  else
+    in_(into.partition);
   if (has_index(into.what))
-    into.index = log_index{varint()};
+    in_(into.index);
   if (has_record(into.what)) {
-    auto size = varint();
-    ok_ = ok_ && size >= number_bytes && size <= batch_bytes_max;
-    into.size = static_cast<std::uint32_t>(size);
+    in_.number(into.size, batch_bytes_max);
+    in_.require(into.size >= number_bytes);
   }
-  return ok_;
+  return in_.ok();
 }
 
 // -- records --------------------------------------------------------------------------------------------------------
 
 void toggle_place(char* record, std::size_t size, std::uint64_t place) {
   auto at = size - number_bytes;
-  auto checksum = htole64(number_at({record, size}, at) ^ place);
-  std::memcpy(record + at, &checksum, number_bytes);
+  write_little_endian({record + at, number_bytes}, number_at({record, size}, at) ^ place);
 }
 
 void toggle_places(std::span<const std::uint32_t> sizes, std::string& records, std::uint64_t place) {

@@ -40,6 +40,7 @@
 #include <string>
 #include <string_view>
 
+#include "kommander/detail/encoding.hpp"
 #include "kommander/types.hpp"
 #include "wal/format/record.hpp"
 
@@ -63,9 +64,6 @@ std::string encode(const header& segment);
 
 /// Returns the header at the beginning of `file`. Unset: it is invalid.
 std::optional<header> decode_header(std::string_view file);
-
-/// Returns the format version in an intact or damaged header. Empty: this is no segment.
-std::string_view version_of(std::string_view file);
 
 /// Returns the `place` of offset 0 in segment `number`.
 std::uint64_t salt_of(std::uint64_t log, std::uint64_t number);
@@ -121,7 +119,7 @@ void encode(std::string& directory, const change& next);
 /// Reads the changes of a directory.
 class directory_reader {
 public:
-  explicit directory_reader(std::string_view directory) noexcept : rest_{directory} {
+  explicit directory_reader(std::string_view directory) noexcept : in_{byte_reader::borrowing(directory)} {
     // nop
   }
 
@@ -129,14 +127,11 @@ public:
   bool next(change& into);
 
   [[nodiscard]] bool ok() const noexcept {
-    return ok_;
+    return in_.ok();
   }
 
 private:
-  std::uint64_t varint();
-
-  std::string_view rest_;
-  bool ok_ = true;
+  byte_reader in_;
 };
 
 /// Adds `place` to the checksum of a record, or removes it.

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "actors/common/byte_order.hpp"
+
 namespace kommander {
 
 using segment_format::action;
@@ -22,10 +24,7 @@ log_index bound_of(std::string_view key) {
 }
 
 partition_id partition_of(std::string_view key) {
-  std::uint64_t number = 0;
-  for (auto byte : key.substr(tag_bytes, wal_keys::partition_prefix_bytes - tag_bytes))
-    number = (number << 8) | static_cast<std::uint8_t>(byte);
-  return partition_id{number};
+  return partition_id{read_big_endian(key.substr(tag_bytes, wal_keys::partition_prefix_bytes - tag_bytes))};
 }
 
 } // namespace
@@ -51,15 +50,12 @@ void segment_index::apply(const change& next, record_place place) {
   }
   if (next.what == action::drop) {
     if (auto dropped = partitions_.find(next.partition); dropped != partitions_.end()) {
-      remove_all(*dropped->second);
+      remove_all(dropped->second);
       partitions_.erase(dropped);
     }
     return;
   }
-  auto found = partitions_.find(next.partition);
-  if (found == partitions_.end())
-    found = partitions_.try_emplace(next.partition, std::make_unique<partition_records>()).first;
-  auto& in = *found->second;
+  auto& in = partitions_[next.partition];
   switch (next.what) {
     case action::entry: return put_entry(in, next.index, place);
     case action::config: return put(in.configs[next.index], place);
@@ -172,7 +168,7 @@ record_place segment_index::find(const change& next) const {
   auto found = partitions_.find(next.partition);
   if (found == partitions_.end())
     return {};
-  const auto& in = *found->second;
+  const auto& in = found->second;
   if (next.what == action::config) {
     auto config = in.configs.find(next.index);
     return config == in.configs.end() ? record_place{} : config->second;
@@ -189,7 +185,7 @@ log_index segment_index::last(const record_range& keys) const {
   auto found = partitions_.find(keys.partition);
   if (found == partitions_.end())
     return {};
-  const auto& in = *found->second;
+  const auto& in = found->second;
   if (keys.what == action::config) {
     auto end = in.configs.lower_bound(keys.end);
     return end == in.configs.begin() || std::prev(end)->first < keys.first ? log_index{} : std::prev(end)->first;
@@ -205,7 +201,7 @@ std::vector<segment_index::found_record> segment_index::list(const record_range&
   auto found = partitions_.find(keys.partition);
   if (found == partitions_.end())
     return records;
-  const auto& in = *found->second;
+  const auto& in = found->second;
   std::uint64_t sum = 0;
   auto position = distance(in.first, keys.first);
   auto next = in.entries.begin() + static_cast<std::ptrdiff_t>(std::min<std::uint64_t>(position, in.entries.size()));

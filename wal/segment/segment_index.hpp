@@ -4,12 +4,10 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "actors/common/sorted_map.hpp"
 #include "wal/format/keys.hpp"
 #include "wal/segment/segment_format.hpp"
 
@@ -104,9 +102,9 @@ private:
   void remove_all(partition_records& in);
   static const record_place* single(const partition_records& in, action what);
 
-  sorted_map<partition_id, std::unique_ptr<partition_records>> partitions_;
+  std::map<partition_id, partition_records> partitions_;
   std::map<std::string, record_place, std::less<>> values_;
-  sorted_map<std::uint64_t, live_segment> live_; ///< Valid records by generation.
+  std::map<std::uint64_t, live_segment> live_; ///< Valid records by generation.
   std::uint64_t live_sum_ = 0;
   std::uint32_t batch_at_ = 0; ///< Position of the batch that is being applied.
 };

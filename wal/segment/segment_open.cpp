@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
-#include <random>
 
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/entropy.hpp"
 #include "wal/segment/segment_wal.hpp"
 
 namespace kommander {
@@ -42,11 +42,6 @@ log_mark decode_mark(std::string_view text) {
   if (text.size() != hex_digits + 1 || encode(mark.log).substr(encode(mark.log).size() - text.size()) != text)
     mark.log = 0;
   return mark;
-}
-
-std::uint64_t random_id() {
-  std::random_device random;
-  return std::uint64_t{random()} << 32 | random() | 1;
 }
 
 /// Writes the mark under another name first, so that it is complete or missing.
@@ -121,7 +116,7 @@ result<done> segment_log::open_store(const segment_wal_options& options, std::sh
   }
   if (auto removed = remove_unfinished_segments(*disk, path_); !removed)
     return removed;
-  auto id = random_id();
+  auto id = draw_entropy();
   store_ = std::make_unique<segment_store>(path_, id, options, disk);
   if (auto created = store_->create(); !created)
     return created;

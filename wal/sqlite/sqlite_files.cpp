@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/common/byte_order.hpp"
+
 namespace kommander {
 
 namespace {
@@ -22,21 +24,16 @@ constexpr std::size_t frame_header_bytes = 24;
 
 using checksum = std::pair<std::uint32_t, std::uint32_t>;
 
-std::uint32_t big_endian(const unsigned char* from) noexcept {
-  return std::uint32_t{from[0]} << 24 | std::uint32_t{from[1]} << 16 | std::uint32_t{from[2]} << 8 | from[3];
-}
-
-std::uint32_t little_endian(const unsigned char* from) noexcept {
-  return std::uint32_t{from[3]} << 24 | std::uint32_t{from[2]} << 16 | std::uint32_t{from[1]} << 8 | from[0];
+std::uint32_t word_at(const char* from, bool is_big_endian = true) noexcept {
+  return static_cast<std::uint32_t>(is_big_endian ? read_big_endian({from, 4}) : read_little_endian({from, 4}));
 }
 
 /// Continues the checksum that SQLite chains from frame to frame. The header of the file sets the byte order of its
 /// words.
-checksum advance(checksum sum, bool is_big_endian, const unsigned char* data, std::size_t size) noexcept {
-  auto read_word = is_big_endian ? big_endian : little_endian;
+checksum advance(checksum sum, bool is_big_endian, const char* data, std::size_t size) noexcept {
   for (std::size_t i = 0; i + 8 <= size; i += 8) {
-    sum.first += read_word(data + i) + sum.second;
-    sum.second += read_word(data + i + 4) + sum.first;
+    sum.first += word_at(data + i, is_big_endian) + sum.second;
+    sum.second += word_at(data + i + 4, is_big_endian) + sum.first;
   }
   return sum;
 }
@@ -45,16 +42,16 @@ checksum advance(checksum sum, bool is_big_endian, const unsigned char* data, st
 class write_ahead_file {
 public:
   explicit write_ahead_file(const std::string& file) : in_{file, std::ios::binary} {
-    std::array<unsigned char, wal_header_bytes> head{};
+    std::array<char, wal_header_bytes> head{};
     if (!read(head.data(), head.size()))
       return;
-    auto magic = big_endian(head.data());
-    page_bytes_ = big_endian(head.data() + 8);
+    auto magic = word_at(head.data());
+    page_bytes_ = word_at(head.data() + 8);
     exists_ = true;
     auto is_wal_header = (magic & ~1U) == 0x377f0682 && page_bytes_ >= 512 && page_bytes_ <= 65536;
     is_big_endian_ = (magic & 1) != 0;
     std::memcpy(salts_.data(), head.data() + 16, salts_.size());
-    stored_ = {big_endian(head.data() + 24), big_endian(head.data() + 28)};
+    stored_ = {word_at(head.data() + 24), word_at(head.data() + 28)};
     is_valid_ = is_wal_header && advance({0, 0}, is_big_endian_, head.data(), 24) == stored_;
     if (is_valid_)
       frame_.resize(frame_header_bytes + page_bytes_);
@@ -84,10 +81,10 @@ public:
       return std::nullopt;
     auto sum = advance(stored_, is_big_endian_, frame_.data(), 8);
     sum = advance(sum, is_big_endian_, frame_.data() + frame_header_bytes, page_bytes_);
-    stored_ = {big_endian(frame_.data() + 16), big_endian(frame_.data() + 20)};
+    stored_ = {word_at(frame_.data() + 16), word_at(frame_.data() + 20)};
     auto other_salts =
       std::inner_product(salts_.begin(), salts_.end(), frame_.data() + 8, 0, std::plus<>{}, std::not_equal_to<>{});
-    return frame{other_salts <= 1, other_salts == 0 && sum == stored_, big_endian(frame_.data() + 4) != 0};
+    return frame{other_salts <= 1, other_salts == 0 && sum == stored_, word_at(frame_.data() + 4) != 0};
   }
 
   [[nodiscard]] std::size_t frame_bytes() const noexcept {
@@ -95,8 +92,8 @@ public:
   }
 
 private:
-  bool read(unsigned char* into, std::size_t size) {
-    in_.read(reinterpret_cast<char*>(into), static_cast<std::streamsize>(size));
+  bool read(char* into, std::size_t size) {
+    in_.read(into, static_cast<std::streamsize>(size));
     return static_cast<std::size_t>(in_.gcount()) == size;
   }
 
@@ -105,9 +102,9 @@ private:
   bool is_valid_ = false;
   bool is_big_endian_ = false;
   std::uint32_t page_bytes_ = 0;
-  std::array<unsigned char, 8> salts_{};
+  std::array<char, 8> salts_{};
   checksum stored_;
-  std::vector<unsigned char> frame_;
+  std::vector<char> frame_;
 };
 
 } // namespace

@@ -9,6 +9,7 @@
 #include <new>
 #include <vector>
 
+#include "actors/common/byte_order.hpp"
 #include "wal/sqlite/sqlite_files.hpp"
 
 namespace kommander {
@@ -34,8 +35,7 @@ bool is_page(sqlite3_file* file, int size, sqlite3_int64 offset) {
 void put_checksum(unsigned char* into, const unsigned char* page, int size, sqlite3_int64 offset) {
   auto sum = XXH3_64bits_withSeed(page, static_cast<std::size_t>(size - page_checksum_bytes),
                                   static_cast<XXH64_hash_t>(offset / size + 1));
-  for (int i = 0; i < page_checksum_bytes; ++i)
-    into[i] = static_cast<unsigned char>(sum >> (8 * i));
+  write_little_endian({reinterpret_cast<char*>(into), page_checksum_bytes}, sum);
 }
 
 // -- the operations of a file ---------------------------------------------------------------------------------------

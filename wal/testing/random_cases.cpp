@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <random>
 
+#include "actors/common/seeded_random.hpp"
 #include "wal/testing/subject.hpp"
 
 namespace kommander::conformance {
@@ -63,7 +63,7 @@ public:
 
 private:
   std::uint64_t pick(std::uint64_t low, std::uint64_t high) {
-    return std::uniform_int_distribution<std::uint64_t>{low, high}(random_);
+    return low + random_.below(high - low + 1);
   }
 
   std::uint64_t pick_partition() {
@@ -84,7 +84,7 @@ private:
     for (auto n = pick(0, 9) == 0 ? pick(1000, 1200) : pick(0, 6); n > 0; --n)
       m.entries.push_back(next.entries.emplace_back(make_entry(m.last() + 1, term, pick(0, 40))));
     if (pick(0, 3) == 0)
-      next.state = m.state = hard_state{raft_term{pick(0, ~std::uint64_t{0})}, node_id{pick(0, 5)}};
+      next.state = m.state = hard_state{raft_term{random_.next()}, node_id{pick(0, 5)}};
     if (pick(0, 2) == 0 && m.last() > 0)
       next.commit = m.commit = log_index{pick(std::max(m.commit.value(), std::uint64_t{1}), m.last())};
     if (pick(0, 4) == 0)
@@ -128,7 +128,7 @@ private:
   }
 
   subject& log_;
-  std::mt19937_64 random_;
+  seeded_random random_;
   std::map<std::uint64_t, model_partition> model_;
 };
 

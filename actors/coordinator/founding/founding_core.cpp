@@ -26,19 +26,16 @@ bool has_other_name(const std::string& one, const std::string& other) {
 
 founding_core::founding_core(founding_options options)
   : options_{std::move(options)},
+    random_{options_.random},
     attempt_number_{attempt_of(draw())} {
   for (auto name : options_.first_members)
     if (!is_same_node(name, options_.self))
       peers_.emplace(name, peer{});
 }
 
-/// SplitMix64, as in `jitter_source`. Never 0.
+/// Never 0.
 std::uint64_t founding_core::draw() {
-  options_.random += 0x9e3779b97f4a7c15ull;
-  auto z = options_.random;
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
-  return (z ^ (z >> 31)) | 1;
+  return random_.next() | 1;
 }
 
 void founding_core::tick(time_point now) {

@@ -27,6 +27,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/peers/node_request.hpp"
 
 namespace kommander {
@@ -98,6 +99,7 @@ private:
   void found_if_complete();
 
   founding_options options_;
+  seeded_random random_;
   time_point now_{};
   std::optional<time_point> begun_;
   std::map<node_id, peer> peers_;            ///< The other first members, and nodes that have connected.

@@ -40,17 +40,6 @@
 
 namespace kommander {
 
-/// Common memory for the long types of one list of entries.
-class entry_type::pool {
-public:
-  /// Copies `text` into `type`. If that needs a new block, the block has room for up to `later_bytes` more.
-  void assign(entry_type& type, std::string_view text, std::size_t later_bytes);
-
-private:
-  std::shared_ptr<char[]> block_;
-  std::span<char> free_;
-};
-
 /// Appends values to a string of the caller.
 class byte_writer {
 public:
@@ -64,7 +53,6 @@ public:
   }
 
   void put_varint(std::uint64_t x);
-  void put_varints(const std::array<std::uint64_t, 4>& numbers); ///< Faster than one after the other.
   void put_fixed64(std::uint64_t x);
   void put_bytes(std::string_view x); ///< Length and content.
 
@@ -215,6 +203,13 @@ public:
     // nop
   }
 
+  /// Reads memory of the caller. `get_bytes` then makes copies.
+  static byte_reader borrowing(std::string_view input) noexcept {
+    byte_reader reader{bytes{}};
+    reader.rest_ = input;
+    return reader;
+  }
+
   std::uint8_t get_byte() {
     if (rest_.empty()) {
       fail();
@@ -342,10 +337,7 @@ public:
     list(elements, max, [this](auto& element) { this->get_value(element); });
   }
 
-  /// The entries share the memory of their types.
-  void list(std::vector<entry>& entries);
-
-  /// Refuses keys that do not ascend. They would take quadratic time in a `sorted_map`.
+  /// Refuses keys that do not ascend. Each map has only one valid encoding.
   template <class Map, class = typename Map::mapped_type>
   void list(Map& elements) {
     for (auto count = get_varint(); ok_ && count > 0; --count) {
@@ -385,8 +377,6 @@ public:
 
 private:
   std::uint64_t get_long_varint();
-  void get_entry(entry& into);
-  void get_entry(entry& into, entry_type::pool& types, std::size_t later_entries);
 
   template <class T>
   void get_value(T& value) {
@@ -401,7 +391,7 @@ private:
     else if constexpr (std::is_same_v<T, hlc_timestamp>)
       value = get_timestamp();
     else if constexpr (std::is_same_v<T, entry>)
-      get_entry(value);
+      value = get_entry();
     else if constexpr (requires { T{std::uint64_t{}}.value(); })
       value = T{get_varint()};
     else

@@ -160,7 +160,9 @@ CAF_TEST(a closed session refuses its repeated and its late requests) {
   for (auto first : {std::uint64_t{1}, dated_sequence_min}) {
     story log;
     log.request(7, first);
-    CAF_CHECK(!log.commit({{{}, {}, {}, entry_kind::noop, close_session_type, {}, {client_id{7}, first + 2}}}).deliver);
+    CAF_CHECK(
+      !log.commit({{{}, {}, {}, entry_kind::noop, std::string{close_session_type}, {}, {client_id{7}, first + 2}}})
+         .deliver);
     log.state = replicated_state::decode(log.state.encode()).value();
     CAF_CHECK_EQUAL(log.state.sessions().size(), 0u);
     for (auto sequence : {first, first + 1}) {

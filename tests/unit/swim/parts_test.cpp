@@ -46,7 +46,7 @@ struct list_of {
   }
 
   member_list list{a};
-  swim_random random{1};
+  seeded_random random{1};
   suspicion_times times{seconds{5}, seconds{30}, 2};
   swim_time now{start + seconds{1}, start + seconds{1}};
 };
@@ -226,7 +226,7 @@ CAF_TEST(only its own higher incarnation revives a dead member) {
 }
 
 CAF_TEST(beliefs rise for each sequence of rumours) {
-  swim_random random{5};
+  seeded_random random{5};
   for (int round = 0; round < 2000; ++round) {
     list_of all{{a, b, c}};
     for (int i = 0; i < 12; ++i) {
@@ -307,7 +307,7 @@ CAF_TEST(a round reaches each member once except the spared one) {
 CAF_TEST(a new member is pinged in the present round or the next one) {
   for (std::uint64_t seed = 1; seed <= 50; ++seed) {
     list_of all{{a, b, c, d}};
-    all.random = swim_random{seed};
+    all.random = seeded_random{seed};
     for (auto n = all.random.below(5); n > 0; --n)
       all.list.next_in_round({}, all.random);
     all.list.set({a, b, c, d, e}, start, all.random);
@@ -337,7 +337,7 @@ CAF_TEST(one member watches each alive member and none watches the others) {
   std::map<node_id, std::set<node_id>> watchers;
   for (auto self : {a, b, c, d, e}) {
     member_list list{self};
-    swim_random random{1};
+    seeded_random random{1};
     list.set({a, b, c, d, e}, start, random);
     list.merge(suspect(c, 1), {seconds{5}, seconds{5}, 0}, {});
     if (self != c)

@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/swim/swim_core.hpp"
-#include "actors/swim/swim_random.hpp"
 #include "tests/support/seeds.hpp"
 
 namespace swim_test {
@@ -129,7 +129,7 @@ public:
     return digest_;
   }
 
-  swim_random& random() noexcept {
+  seeded_random& random() noexcept {
     return random_;
   }
 
@@ -172,7 +172,7 @@ private:
 
   world_options options_;
   duration tick_interval_;
-  swim_random random_;
+  seeded_random random_;
   std::vector<node_id> members_;
   std::vector<simulated_node> nodes_;
   std::set<std::pair<std::size_t, std::size_t>> cuts_;
