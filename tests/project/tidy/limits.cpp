@@ -81,7 +81,8 @@ complaints check_tests_of_limits(const source_tree& tree) {
   for (const auto& row : rows_of_limits(tree)) {
     auto parts = split_at(row.back(), '`');
     if (parts.size() < 2)
-      out.push_back(std::string{limits_folder} + " has no test for" + row.front() + "; write one that exceeds the limit");
+      out.push_back(std::string{limits_folder} + " has no test for" + row.front()
+                    + "; write one that exceeds the limit");
     for (std::size_t i = 1; i < parts.size(); i += 2)
       if (!known.contains(parts[i]))
         out.push_back(std::string{limits_folder} + " names the test \"" + parts[i] + "\", which does not exist");
