@@ -6,14 +6,14 @@ kommander_folder(security USES common LINK OpenSSL::SSL
         security/tls_verifier.cpp)
 kommander_folder(net USES security
   ACTORS codec/frame.cpp codec/message_codec.cpp link/outbox.cpp link/session.cpp
-         middleman/doorman.cpp middleman/gateway.cpp middleman/handshake_gate.cpp middleman/inquiry_actor.cpp
+         middleman/caf_settings.cpp middleman/doorman.cpp middleman/gateway.cpp middleman/handshake_gate.cpp middleman/inquiry_actor.cpp
          middleman/packet_filter.cpp middleman/peer_link_actor.cpp middleman/port.cpp middleman/scribe.cpp
          middleman/socket.cpp middleman/system_module.cpp middleman/system_module_${kommander_caf}.cpp
          middleman/basp_${kommander_basp}.cpp middleman/transport.cpp)
 kommander_folder(discovery USES net COLD
   ACTORS discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
-         discovery/worker.cpp client/connect.cpp client/find_listening.cpp client/refused_connections.cpp)
+         discovery/worker.cpp middleman/client_port.cpp client/find_listening.cpp client/refused_connections.cpp)
 kommander_folder(http USES security COLD
   ACTORS http/access.cpp http/changing.cpp http/cluster_view.cpp http/connection.cpp http/copying.cpp http/event_streams.cpp
          http/node_access.cpp http/open_port.cpp http/page.cpp http/problem.cpp http/reading.cpp http/request_head.cpp

@@ -1,7 +1,5 @@
 #include "net/codec/frame.hpp"
 
-#include <byteswap.h>
-
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander {
@@ -60,6 +58,19 @@ std::optional<introduction> decode_introduction(const bytes& body) {
   return result;
 }
 
+frame refusal_for(const frame& refused, const transport_context& node, std::string why) {
+  frame answer;
+  answer.cluster = node.cluster_id;
+  answer.sender = node.self.id;
+  answer.receiver =
+    refused.sender && refused.sender != answer.sender ? refused.sender : node_id{answer.sender.value() + 1};
+  answer.epoch = refused.epoch;
+  answer.kind = frame_kind::refusal;
+  why.resize(std::min(why.size(), refusal_bytes_max));
+  answer.body = bytes{std::move(why)};
+  return answer;
+}
+
 caf::error check_frame(const frame& content) {
   auto bad = [](const char* reason) { return caf::make_error(caf::sec::invalid_argument, std::string{reason}); };
   if (content.cluster.empty() || content.cluster.size() > cluster_id_bytes_max)
@@ -88,45 +99,10 @@ caf::error check_frame(const frame& content) {
   return caf::none;
 }
 
-// CAF's numbers are big-endian, and those of `byte_writer` are little-endian. Their texts have the same format.
-
-void append_frame(cafx::byte_buffer& to, const frame& content) {
-  std::string text;
-  text.reserve(sizeof content);
-  byte_writer out{text};
-  out.put_byte(static_cast<std::uint8_t>(content.version >> 8));
-  out.put_byte(static_cast<std::uint8_t>(content.version));
-  out.put_bytes(content.cluster);
-  for (auto number : {content.sender.value(), content.receiver.value(), content.epoch, content.sequence})
-    out.put_fixed64(bswap_64(number));
-  out.put_byte(static_cast<std::uint8_t>(content.kind));
-  for (auto number : {content.acked, content.fragment_offset, content.fragment_total})
-    out.put_fixed64(bswap_64(number));
-  out.put_varint(content.body.size());
-  cafx::append(to, text);
-  cafx::append(to, content.body.view());
-  text.clear();
-  out.put_bytes(content.tag);
-  cafx::append(to, text);
-}
-
-std::optional<frame> read_frame(std::string_view from) {
-  byte_reader in{bytes::copy(from)};
-  if (in.get_byte() != protocol_version >> 8 || in.get_byte() != (protocol_version & 0xff))
-    return std::nullopt;
-  auto number = [&in] { return bswap_64(in.get_fixed64()); };
-  frame content{.cluster = std::string{in.get_view()},
-                .sender = node_id{number()},
-                .receiver = node_id{number()},
-                .epoch = number(),
-                .sequence = number(),
-                .kind = static_cast<frame_kind>(in.get_byte()),
-                .acked = number(),
-                .fragment_offset = number(),
-                .fragment_total = number(),
-                .body = in.get_bytes(),
-                .tag = std::string{in.get_view()}};
-  return in.complete() && !check_frame(content) ? std::optional{std::move(content)} : std::nullopt;
+std::optional<node_id> sender_of_frame(std::span<const char> saved) {
+  frame head;
+  auto is_read = cafx::load(nullptr, saved, head.version, head.cluster, head.sender);
+  return is_read && head.version == protocol_version ? std::optional{head.sender} : std::nullopt;
 }
 
 template <class Inspector>

@@ -62,16 +62,16 @@ std::string encode_introduction(const endpoint& address, const node_card& card =
 /// Returns nothing if the body is invalid.
 std::optional<introduction> decode_introduction(const bytes& body);
 
+/// Returns the refusal with which `node` answers `refused`.
+frame refusal_for(const frame& refused, const transport_context& node, std::string why);
+
 /// Checks the values of a frame. Loading calls it, so each received frame is valid.
 caf::error check_frame(const frame& content);
 
 KOMMANDER_INSPECTED(frame)
 
-/// Appends the same bytes as CAF's serializer, which makes several virtual calls for each field.
-void append_frame(cafx::byte_buffer& to, const frame& content);
-
-/// Reverses `append_frame`. Unset: the frame is invalid, or has another version.
-std::optional<frame> read_frame(std::string_view from);
+/// Returns the sender of a frame in CAF's format, without a copy of its body. Unset: it is too short, or has another version.
+std::optional<node_id> sender_of_frame(std::span<const char> saved);
 
 std::string_view to_string(frame_kind kind) noexcept;
 

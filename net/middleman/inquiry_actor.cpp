@@ -1,8 +1,8 @@
 #include "net/middleman/peer_link_actor.hpp"
 
-#include <random>
 #include <utility>
 
+#include "actors/common/entropy.hpp"
 #include "net/log.hpp"
 
 namespace kommander::net {
@@ -29,10 +29,7 @@ public:
   inquiry_impl(caf::actor_config& config, link_settings settings, std::function<void(node_id)> told)
     : inquiry_actor::base{config},
       settings_{std::move(settings)},
-      told_{std::move(told)} {
-    std::random_device device;
-    epoch_ = (std::uint64_t{device()} << 32) | device();
-  }
+      told_{std::move(told)} {}
 
   const char* name() const override {
     return "inquiry";
@@ -42,7 +39,7 @@ public:
     cafx::use_library_handlers(this);
     set_down_handler([this](const caf::down_msg& message) { on_down(message); });
     monitor(settings_.gateway);
-    of_gateway().attach_question(epoch_, ctrl());
+    cafx::enqueue(settings_.gateway, ctrl(), caf::make_message(attach_question{epoch_}), context());
     delayed_send(this, settings_.context.connect_timeout + settings_.context.handshake_timeout, end_inquiry{});
     dial();
     return {
@@ -56,20 +53,16 @@ public:
   }
 
   void on_exit() override {
-    of_gateway().detach_question(epoch_);
     if (connection_)
       connection_->cut();
     connection_ = nullptr;
     remote_ = nullptr;
     if (auto told = std::exchange(told_, nullptr))
       told({});
+    settings_ = {}; // as in a link
   }
 
 private:
-  gateway& of_gateway() {
-    return static_cast<gateway&>(*settings_.gateway->get());
-  }
-
   void on_down(const caf::down_msg& message) {
     if (message.source == caf::actor_cast<caf::actor_addr>(settings_.gateway))
       return end({}, "this node's port is closed");
@@ -128,7 +121,7 @@ private:
 
   link_settings settings_;
   std::function<void(node_id)> told_; ///< Null after its call.
-  std::uint64_t epoch_ = 0;
+  std::uint64_t epoch_ = draw_entropy();
   scribe_handle connection_;
   caf::strong_actor_ptr remote_; ///< Gateway of the other node.
 };

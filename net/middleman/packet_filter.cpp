@@ -10,6 +10,9 @@
 #include <caf/io/basp/header.hpp>
 #include <caf/io/basp/message_type.hpp>
 
+#include "actors/common/byte_order.hpp"
+#include "net/codec/frame.hpp"
+
 namespace kommander::net {
 
 namespace {
@@ -28,14 +31,14 @@ constexpr std::uint64_t forbidden_bits = std::uint64_t{3} << 61;
 /// The client sends its handshake at once, and again after the server's handshake.
 constexpr unsigned handshakes_max = 2;
 
-std::uint64_t big_endian(std::span<const char> from) {
-  std::uint64_t number = 0;
-  for (auto c : from)
-    number = (number << 8) | static_cast<std::uint8_t>(c);
-  return number;
-}
-
 } // namespace
+
+std::size_t count_messages(std::span<const char> packets) {
+  std::size_t n = 0;
+  for (std::size_t at = 0; at < packets.size(); at += packet_header_bytes + read_big_endian({&packets[at + 4], 4}))
+    n += static_cast<basp_type>(packets[at]) == basp_type::direct_message && (packets[at + 3] & named_receiver) == 0;
+  return n;
+}
 
 packet_filter::packet_filter(caf::actor_system& system, socket_limits_ptr limits, bool accepted, peer_check accept_peer)
   : system_{system},
@@ -49,9 +52,10 @@ packet_filter::packet_filter(caf::actor_system& system, socket_limits_ptr limits
 bool packet_filter::take_header(std::span<const char, packet_header_bytes> header) {
   operation_ = static_cast<std::uint8_t>(header[0]);
   flags_ = static_cast<std::uint8_t>(header[3]);
-  payload_bytes_ = big_endian(header.subspan(4, 4));
-  operation_data_ = big_endian(header.subspan(8, 8));
-  destination_ = big_endian(header.subspan(24, 8));
+  payload_bytes_ = read_big_endian({&header[4], 4});
+  operation_data_ = read_big_endian({&header[8], 8});
+  destination_ = read_big_endian({&header[24], 8});
+  frame_sender_.reset();
   return header_is_sound();
 }
 
@@ -149,6 +153,8 @@ packet_verdict packet_filter::check_message(cafx::byte_buffer& payload) {
   if (!head)
     return packet_verdict::cut;
   if (limits_->content_types.contains(head->type)) {
+    if (head->type == frame_content_type)
+      frame_sender_ = sender_of_frame(cafx::chars(payload).subspan(head->size));
     if (!basp::is_harmless(system_, cafx::chars(payload)))
       make_empty(payload);
     return packet_verdict::pass;

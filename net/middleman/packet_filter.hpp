@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -16,6 +17,9 @@ inline constexpr std::size_t packet_header_bytes = 32;
 
 /// Maximum size of handshakes, and of packets that monitor actors.
 inline constexpr std::size_t introduction_bytes_max = 8192;
+
+/// Returns the number of messages to actors among whole `packets`, without those to CAF's own servers.
+std::size_t count_messages(std::span<const char> packets);
 
 enum class packet_verdict : std::uint8_t {
   pass, ///< Pass it to the broker.
@@ -45,6 +49,11 @@ public:
   /// alias, and may shorten the payload.
   packet_verdict take_payload(cafx::byte_buffer& payload);
 
+  /// Returns the sender that the last packet names, if it has a frame.
+  [[nodiscard]] std::optional<node_id> frame_sender() const noexcept {
+    return frame_sender_;
+  }
+
   /// Alias by which CAF knows the peer; none before the handshake. It depends on the peer's node id and on
   /// `socket_limits::peers`, and differs from the node id that the peer has on connections of the application.
   [[nodiscard]] const caf::node_id& peer() const noexcept {
@@ -71,7 +80,8 @@ private:
   unsigned handshakes_ = 0;
   std::string self_; ///< The node id of this process in CAF's wire format.
 
-  // Fields of the last header.
+  // Fields of the last packet.
+  std::optional<node_id> frame_sender_;
   std::uint8_t operation_ = 0;
   std::uint8_t flags_ = 0;
   std::size_t payload_bytes_ = 0;

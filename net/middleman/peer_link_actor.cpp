@@ -1,14 +1,14 @@
 #include "net/middleman/peer_link_actor.hpp"
 
+#include "actors/common/seeded_random.hpp"
 #include "actors/common/times.hpp"
 #include "net/middleman/peer_link_impl.hpp"
 
 namespace kommander::net {
 
 peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings)
-  : prompt_actor{config},
+  : peer_link_actor::base{config},
     settings_{std::move(settings)},
-    gateway_{static_cast<gateway&>(*settings_.gateway->get())},
     outbox_{{.frame_bytes_max = settings_.context.frame_bytes_max,
              .message_bytes_max = settings_.context.message_bytes_max,
              .queue_bytes_max = settings_.context.link_queue_bytes}},
@@ -17,24 +17,18 @@ peer_link_impl::peer_link_impl(caf::actor_config& config, link_settings settings
       settings_.context.self.id,
       settings_.peer.id,
       {settings_.context.frame_bytes_max, settings_.context.message_bytes_max, settings_.context.link_window_bytes}},
-    pause_{settings_.context.reconnect_backoff_min} {
-  // After a restart, the process must not repeat an epoch.
-  std::random_device device;
-  next_epoch_ = (std::uint64_t{device()} << 32) | device();
-}
+    pause_{settings_.context.reconnect_backoff_min} {}
 
 peer_link_impl::behavior_type peer_link_impl::make_behavior() {
   cafx::use_library_handlers(this);
   set_down_handler([this](caf::down_msg& message) {
-    // CAF 0.17 cleans up late after a connection, and can then end the handle of the next one. Frames do not need it.
-    auto is_mistaken = message.reason == caf::exit_reason::remote_link_unreachable && has_carrier();
-    if (remote_ && message.source == caf::actor_cast<caf::actor_addr>(remote_) && !is_mistaken) {
+    if (remote_ && message.source == caf::actor_cast<caf::actor_addr>(remote_)) {
       // CAF never revives this handle. The next connection provides a new one.
       remote_ = nullptr;
       go_down("the connection was lost");
     }
   });
-  gateway_.attach_link(settings_.peer.id, ctrl());
+  cafx::enqueue(settings_.gateway, ctrl(), caf::make_message(attach_link{settings_.peer.id}), context());
   ticked_ = heard_ = spoke_ = down_since_ = now();
   delayed_send(this, link_tick, tick_link{});
   if (settings_.dials)
@@ -44,31 +38,20 @@ peer_link_impl::behavior_type peer_link_impl::make_behavior() {
     [this](link_send& batch) { on_send(batch); },
     [this](const link_retarget& change) { retarget(change); },
     [this](get_link_status) {
-      flush_gathered();
+      flush();
       return status();
     },
-    [this](tick_link) {
-      flush_gathered();
-      on_tick();
-    },
+    [this](flush_link) { flush(); },
+    [this](frame_arriving) { heard_ = now(); },
+    [this](tick_link) { on_tick(); },
     [this](redial_link) { dial(); },
   };
 }
 
-bool peer_link_impl::take_frequent(cafx::next_message& next) {
-  if (auto* batch = next.notice<link_send>())
-    on_send(*batch);
-  else if (const auto* received = next.notice<frame>())
-    on_frame(*received);
-  else
-    return false;
-  return true;
-}
-
 void peer_link_impl::on_exit() {
-  gateway_.detach_link(settings_.peer.id, ctrl());
   hang_up();
   outbox_.clear();
+  settings_ = {}; // the network's thread may hold the last handle, and must not destroy objects of the application
 }
 
 // -- coming up and going down ---------------------------------------------------------------------------------------
@@ -126,7 +109,6 @@ void peer_link_impl::come_up() {
   phase_ = phase::up;
   pace_ = {};
   pace_.sent(session_.unacked(), local_time(spoke_)); // the hello measures a round trip
-  carrier_ = settings_.access.state->connections.find_node(remote_->node(), connection_.get());
   pause_ = settings_.context.reconnect_backoff_min;
   ++counters_.connects;
   next_problem_log_ = {};
@@ -168,8 +150,7 @@ void peer_link_impl::report_refusal(const std::string& why) {
 /// Half of the pause is random, so that nodes that lost the same peer do not all connect to it at the same time.
 void peer_link_impl::schedule_redial() {
   auto half = pause_ / 2;
-  std::uniform_int_distribution<milliseconds::rep> jitter{0, half.count()};
-  delayed_send(this, half + milliseconds{jitter(random_)}, redial_link{});
+  delayed_send(this, half + milliseconds{seeded_random{draw_entropy()}.between(0, half.count())}, redial_link{});
   pause_ = std::min(pause_ * 2, settings_.context.reconnect_backoff_max);
 }
 
@@ -239,7 +220,6 @@ void peer_link_impl::learn_address(const frame& received) {
 
 /// Ends the connection, on either side.
 void peer_link_impl::hang_up() {
-  carrier_ = nullptr;
   if (connection_) {
     connection_->cut();
     connection_ = nullptr;
@@ -265,14 +245,10 @@ void peer_link_impl::on_send(link_send& batch) {
       outbox_.push(std::move(message));
     else // for another disk of this node
       ++counters_.dropped_messages;
+  if (gathered_ == 0)
+    send(this, flush_link{});
   gathered_ += batch.messages.size();
-  if (gathered_ >= gathered_messages_max || cafx::mailbox_is_empty(this))
-    flush();
-}
-
-/// Any other message ends the collection of messages, so that none of them is left behind.
-void peer_link_impl::flush_gathered() {
-  if (gathered_ > 0)
+  if (gathered_ >= gathered_messages_max)
     flush();
 }
 
@@ -296,7 +272,6 @@ void peer_link_impl::greet(frame_kind kind) {
 
 void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
   auto next = session_.make_frame(kind, std::move(content));
-  ++counters_.frames_sent;
   counters_.sent_bytes += next.body.size();
   spoke_ = now();
   pace_.sent(session_.acked() + session_.unacked(), local_time(spoke_));
@@ -304,23 +279,19 @@ void peer_link_impl::send_frame(frame_kind kind, outgoing_body content) {
     hello_ = std::move(next);
     return send_hello();
   }
-  if (auto connection = settings_.access.state->connections.find_node(remote_->node(), connection_.get()))
-    connection->send_packet(packets_.pack(remote_->id(), next));
+  ++counters_.frames_sent;
+  caf::anon_send(caf::actor_cast<caf::actor>(remote_), std::move(next));
 }
 
 /// Only the hello has a sender, because it needs an answer. CAF creates a remote handle for each sender that it sees.
 void peer_link_impl::send_hello() {
+  ++counters_.frames_sent;
   cafx::enqueue(remote_, settings_.gateway, caf::make_message(hello_), context());
 }
 
 // -- receiving ------------------------------------------------------------------------------------------------------
 
 void peer_link_impl::on_frame(const frame& received) {
-  handle_kind(received);
-  flush_gathered();
-}
-
-void peer_link_impl::handle_kind(const frame& received) {
   switch (received.kind) {
     case frame_kind::hello: return on_hello(received);
     case frame_kind::refusal:
@@ -372,7 +343,7 @@ void peer_link_impl::on_new_card(const frame& received) {
 }
 
 /// Two processes use the id of this peer. True if the connected one gives way. Otherwise the other one gets a refusal.
-bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote) {
+bool peer_link_impl::yields_to_namesake(const frame& received) {
   auto content = decode_introduction(received.body);
   auto card = content ? content->card : node_card{};
   auto address = content ? content->address : endpoint{};
@@ -387,8 +358,7 @@ bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong
     why = settings_.context.objection(card, address);
   auto remedy = start > peer_.start() ? " with the same disk: end it, or wait until it counts as lost"
                                       : ": give each node a name of its own";
-  answer_refusal(remote, received.epoch,
-                 why.empty() ? describe(settings_) + " is in use by another process" + remedy : why);
+  answer_refusal(received, why.empty() ? describe(settings_) + " is in use by another process" + remedy : why);
   return false;
 }
 
@@ -396,7 +366,7 @@ bool peer_link_impl::yields_to_namesake(const frame& received, const caf::strong
 void peer_link_impl::on_hello(const frame& received) {
   auto remote = current_sender();
   auto is_namesake = phase_ == phase::up && remote && remote->node() != remote_->node();
-  if (is_namesake && now() - heard_ < takeover_timeout && !yields_to_namesake(received, remote))
+  if (is_namesake && now() - heard_ < takeover_timeout && !yields_to_namesake(received))
     return;
   auto has_begun = phase_ == phase::greeting || phase_ == phase::up;
   auto goes_first = settings_.dials && settings_.context.self.id < settings_.peer.id;
@@ -408,7 +378,7 @@ void peer_link_impl::on_hello(const frame& received) {
   if (std::string why; !is_accepted(received, why)) {
     ++counters_.frames_refused;
     report_refusal(refusal_of(received, why));
-    return answer_refusal(remote, received.epoch, std::move(why));
+    return answer_refusal(received, std::move(why));
   }
   if (phase_ == phase::dialing || phase_ == phase::greeting)
     hang_up(); // the attempt of this node
@@ -428,16 +398,8 @@ void peer_link_impl::on_hello(const frame& received) {
     greet(frame_kind::welcome);
 }
 
-void peer_link_impl::answer_refusal(const caf::strong_actor_ptr& to, std::uint64_t epoch, std::string why) {
-  frame refusal;
-  refusal.cluster = settings_.context.cluster_id;
-  refusal.sender = settings_.context.self.id;
-  refusal.receiver = settings_.peer.id;
-  refusal.epoch = epoch;
-  refusal.kind = frame_kind::refusal;
-  why.resize(std::min(why.size(), refusal_bytes_max));
-  refusal.body = bytes{std::move(why)};
-  cafx::enqueue(to, nullptr, caf::make_message(std::move(refusal)), context());
+void peer_link_impl::answer_refusal(const frame& hello, std::string why) {
+  caf::anon_send(caf::actor_cast<caf::actor>(current_sender()), refusal_for(hello, settings_.context, std::move(why)));
 }
 
 void peer_link_impl::take(const frame& received) {
@@ -472,8 +434,12 @@ void peer_link_impl::on_tick() {
     settings_.dials = true;
     dial();
   }
-  if (auto reads = carrier_ ? carrier_->partial_reads() : 0; reads > std::exchange(partial_reads_, reads))
-    heard_ = t; // a frame is arriving
+  if (phase_ == phase::up && t - heard_ > keepalive_interval) // a slow connection may be busy with one frame
+    settings_.access.loop->post(
+      [state = settings_.access.state, peer = remote_->node(), link = caf::actor_cast<caf::actor>(this)] {
+        if (state->connections.is_receiving(peer, keepalive_interval))
+          caf::anon_send(link, frame_arriving{});
+      });
   outbox_.tick(session_.unacked());
   check_silence();
   if (phase_ == phase::greeting)
@@ -490,9 +456,7 @@ void peer_link_impl::on_tick() {
 void peer_link_impl::check_silence() {
   auto silence = std::chrono::duration_cast<milliseconds>(now() - heard_);
   auto waited = std::to_string(silence.count()) + " ms";
-  if (phase_ == phase::up && !has_carrier())
-    go_down("the connection was lost");
-  else if (phase_ == phase::up && silence > link_timeout)
+  if (phase_ == phase::up && silence > link_timeout)
     go_down("no frame has arrived for " + waited);
   else if (phase_ == phase::greeting && silence > settings_.context.handshake_timeout)
     go_down("it accepts connections, but has not answered for " + waited);

@@ -16,8 +16,15 @@ struct tick_link {};
 /// Sent by the link to itself after a pause: connects again.
 struct redial_link {};
 
+/// Sent by the link to itself with the first message of a frame. The frame also gets the messages that arrive before it.
+struct flush_link {};
+
+/// Sent by the network's thread: a part of a frame has arrived, so the peer is not silent.
+struct frame_arriving {};
+
 /// A `peer_link`, with the messages from its gateway and itself.
-using peer_link_actor = cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link)>;
+using peer_link_actor =
+  cafx::extended<peer_link, void(frame), void(tick_link), void(redial_link), void(flush_link), void(frame_arriving)>;
 
 struct link_settings {
   transport_context context;
@@ -29,7 +36,7 @@ struct link_settings {
   resolver look_up = resolve;
 };
 
-/// Spawns the link and attaches it to the gateway. net/README.md describes its connections, see "Frames".
+/// Spawns the link and attaches it to the gateway. net/frames.md describes its connections.
 peer_link spawn_peer_link(caf::actor_system& system, link_settings settings);
 
 /// Calls `told` once, on any thread, with the id of the node at `settings.peer.address`, or 0 if no node answers in
@@ -60,7 +67,7 @@ inline constexpr std::chrono::minutes problem_log_interval{1};
 /// Maximum number of different refusals in the log in that time.
 inline constexpr std::size_t told_refusals_max = 4;
 
-/// Maximum messages that the link collects while its mailbox contains more of them.
+/// Maximum messages that wait for `flush_link`.
 inline constexpr std::size_t gathered_messages_max = 512;
 
 /// Returns the name of a node, for the log.
@@ -77,3 +84,5 @@ inline std::string describe(const link_settings& settings) {
 
 KOMMANDER_LOCAL_MESSAGE(20'510, kommander::net::tick_link)
 KOMMANDER_LOCAL_MESSAGE(20'511, kommander::net::redial_link)
+KOMMANDER_LOCAL_MESSAGE(20'512, kommander::net::flush_link)
+KOMMANDER_LOCAL_MESSAGE(20'513, kommander::net::frame_arriving)

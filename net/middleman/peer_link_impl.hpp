@@ -1,10 +1,9 @@
 /// The state of a link's actor. Only peer_link_actor.cpp includes this header.
 #pragma once
 
-#include <random>
 #include <set>
 
-#include "kommander/detail/turn.hpp"
+#include "actors/common/entropy.hpp"
 #include "net/link/connected_peer.hpp"
 #include "net/link/outbox.hpp"
 #include "net/link/session.hpp"
@@ -14,7 +13,7 @@
 
 namespace kommander::net {
 
-class peer_link_impl final : public detail::prompt_actor<peer_link_actor::base> {
+class peer_link_impl final : public peer_link_actor::base {
 public:
   peer_link_impl(caf::actor_config& config, link_settings settings);
 
@@ -38,14 +37,9 @@ private:
   };
 
   [[nodiscard]] time_point now() {
-    return message_time();
+    return clock().now();
   }
 
-  [[nodiscard]] bool has_carrier() const {
-    return carrier_ && settings_.access.state->connections.find_node(remote_->node(), carrier_.get()) == carrier_;
-  }
-
-  bool take_frequent(cafx::next_message& next) override;
   void dial();
   void connect_to(const resolution& peer);
   void on_connected(const caf::strong_actor_ptr& remote, const std::set<std::string>& interface);
@@ -58,22 +52,20 @@ private:
   [[nodiscard]] node_card own_card() const;
   bool is_accepted(const frame& received, std::string& why);
   [[nodiscard]] std::string refusal_of(const frame& received, const std::string& why) const;
-  bool yields_to_namesake(const frame& received, const caf::strong_actor_ptr& remote);
+  bool yields_to_namesake(const frame& received);
   void learn_address(const frame& received);
   void hang_up();
 
   void on_send(link_send& batch);
-  void flush_gathered();
   void flush();
   void greet(frame_kind kind);
   void send_frame(frame_kind kind, outgoing_body content = {});
   void send_hello();
 
   void on_frame(const frame& received);
-  void handle_kind(const frame& received);
   void on_new_card(const frame& received);
   void on_hello(const frame& received);
-  void answer_refusal(const caf::strong_actor_ptr& to, std::uint64_t epoch, std::string why);
+  void answer_refusal(const frame& hello, std::string why);
   void take(const frame& received);
 
   void on_tick();
@@ -81,21 +73,16 @@ private:
   link_status status();
 
   link_settings settings_;
-  gateway& gateway_;
   std::shared_ptr<spdlog::logger> log_ = network_log();
   outbox outbox_;
   link_session session_;
   link_pace pace_;
-  std::uint64_t partial_reads_ = 0; ///< That of `carrier_` at the last tick.
-  frame_packets packets_{system()};
   phase phase_ = phase::down;
   caf::strong_actor_ptr remote_; ///< The peer's gateway, while a connection to it is open.
   connected_peer peer_;
   frame hello_;
-  scribe_handle connection_; ///< Set on the dialing side only.
-  scribe_handle carrier_;    ///< The connection with which the link has come up. Set on both sides.
-  std::minstd_rand random_{std::random_device{}()};
-  std::uint64_t next_epoch_ = 0; ///< Used on the dialing side only.
+  scribe_handle connection_;                  ///< Set on the dialing side only.
+  std::uint64_t next_epoch_ = draw_entropy(); ///< Random, so that a restart repeats no epoch.
   milliseconds pause_;
   time_point heard_{}; ///< Time of the last frame, or of the last change of `phase_`.
   time_point spoke_{};

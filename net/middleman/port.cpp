@@ -1,5 +1,6 @@
 #include "net/middleman/port.hpp"
 
+#include "kommander/detail/network_setup.hpp"
 #include "net/middleman/basp.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/middleman/system_module.hpp"
@@ -40,10 +41,13 @@ result<network_access> access_network(caf::actor_system& system) {
   if (!system.has_middleman())
     return invalid_argument(
       "this actor system has no middleman: call load<caf::io::middleman>() in the constructor of its configuration");
+  if (auto usable = check_network_settings(system.config()); !usable)
+    return usable.error();
   auto* loop = dynamic_cast<caf::io::network::default_multiplexer*>(&system.middleman().backend());
   if (loop == nullptr)
     return invalid_argument(
-      "the middleman of this actor system has no real sockets: set middleman.network-backend to 'default'");
+      "the middleman of this actor system has a multiplexer of another type: load it without one");
+  loop->post([] { defer_log_lines_of_this_thread(); });
   return network_access{loop, std::move(state), basp::broker_of(system)};
 }
 

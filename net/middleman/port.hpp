@@ -19,7 +19,7 @@ struct network_access {
   caf::actor broker;
 };
 
-/// An error names the missing part of the configuration of `system`.
+/// An error names the missing or wrong part of the configuration of `system`.
 result<network_access> access_network(caf::actor_system& system);
 
 /// A port at which other processes reach one actor. The destructor closes it.

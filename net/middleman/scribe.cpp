@@ -1,7 +1,6 @@
 #include "net/middleman/scribe.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <utility>
 
 #include <poll.h>
@@ -11,9 +10,8 @@
 #include <caf/io/basp_broker.hpp>
 #include <caf/policy/tcp.hpp>
 
-#include "kommander/detail/turn.hpp"
+#include "actors/common/byte_order.hpp"
 #include "net/log.hpp"
-#include "net/middleman/gateway.hpp"
 #include "net/middleman/system_module.hpp"
 
 namespace kommander::net {
@@ -25,9 +23,6 @@ constexpr std::size_t kept_buffer_bytes = std::size_t{256} << 10;
 
 /// Maximum bytes read at once.
 constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
-
-/// Time after which the broker gets the next frame. With CAF's heartbeats, it closes connections that seem silent.
-constexpr std::chrono::milliseconds broker_silence_max{100};
 
 /// CAF uses the socket's number as handle. The next connection could then get the handle of a connection that the
 /// broker still cleans up.
@@ -47,18 +42,6 @@ std::ptrdiff_t send_some(caf::io::network::native_socket socket, std::span<const
   return std::max<std::ptrdiff_t>(::send(socket, content.data(), content.size(), MSG_NOSIGNAL | MSG_DONTWAIT), 0);
 }
 
-/// Stops after a read that has not filled the buffer. CAF would read again, only to learn that nothing is left.
-struct sparing_tcp : caf::policy::tcp {
-  auto read_some(std::size_t& n, caf::io::network::native_socket socket, void* buffer, std::size_t size) {
-    n = 0;
-    auto state = is_drained ? caf::io::network::rw_state::success : tcp::read_some(n, socket, buffer, size);
-    is_drained = n < size;
-    return state;
-  }
-
-  bool is_drained = false;
-};
-
 } // namespace
 
 void finish_removal(caf::io::network::event_handler& handler) {
@@ -71,9 +54,8 @@ void finish_removal(caf::io::network::event_handler& handler) {
 }
 
 void socket_stream::handle_event(caf::io::network::operation op) {
-  detail::turn woken{backend().system()}; // links and partitions handle all received frames on this thread
   note_establishment();
-  sparing_tcp policy;
+  caf::policy::tcp policy;
   handle_event_impl(op, policy);
 }
 
@@ -87,14 +69,24 @@ void socket_stream::abandon() {
   backend().del(caf::io::network::operation::write, fd(), this);
 }
 
-bool socket_stream::send_now(const manager_ptr& manager) {
+void socket_stream::send_now(const manager_ptr& manager) {
   note_establishment();
   auto& waiting = wr_buf();
   if (!waiting.empty() && !state_.writing)
     waiting.erase(waiting.begin(), waiting.begin() + send_some(fd(), cafx::chars(waiting)));
   flush(manager);
   free_if_large(wr_buf());
-  return state_.writing;
+}
+
+std::string reason_to_distrust(const channel_peer& peer, node_id sender) {
+  if (!peer.proved)
+    return "its connection is not authenticated as " + node_label(sender);
+  if (peer.client)
+    return "a client sends it in the name of " + node_label(sender);
+  if (peer.node && peer.node != sender)
+    return node_label(peer.node) + " sends it in the name of " + node_label(sender)
+           + ": give each node a certificate with its own name";
+  return {};
 }
 
 scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr state,
@@ -108,8 +100,6 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
             [this](const caf::node_id& peer_id) { return state_->connections.may_introduce(peer_id, this); }},
     origin_{std::move(origin)} {
   ++state_->counters.open;
-  if (limits_->content_types.contains(frame_content_type))
-    frames_.emplace(loop.system());
   if (limits_->channels)
     channel_ = limits_->channels->make(origin_.accepted ? channel_side::accepting : channel_side::dialing,
                                        origin_.expected, origin_.address);
@@ -134,8 +124,9 @@ void scribe::configure_read(caf::io::receive_policy::config) {
   stream_.start(this);
   if (!channel_)
     return;
-  auto started = channel_->start(wire_);
-  pass_wire();
+  channel_bytes wire;
+  auto started = channel_->start(wire);
+  pass_wire(wire);
   if (!started)
     distrust(started.error().message);
 }
@@ -164,27 +155,6 @@ void scribe::flush() {
   }
 }
 
-void scribe::send_packet(cafx::byte_buffer whole) {
-  std::span<const char> packet = cafx::chars(whole);
-  std::unique_lock guard{sending_};
-  auto is_next = wire_.empty(); // otherwise, a call of `pass_wire` follows in any case
-  auto may_write = is_next && !is_behind_;
-  if (may_write && !channel_)
-    packet = packet.subspan(static_cast<std::size_t>(send_some(stream_.fd(), packet)));
-  auto encoded = encode(packet);
-  if (may_write && channel_)
-    wire_.erase(wire_.begin(), wire_.begin() + send_some(stream_.fd(), wire_));
-  auto has_rest = !wire_.empty();
-  guard.unlock();
-  if (!encoded)
-    cut();
-  else if (is_next && has_rest && !state_->stopped)
-    loop_.post([self = scribe_handle{this}] {
-      if (!self->detached())
-        self->flush();
-    });
-}
-
 bool scribe::consume(cafx::execution_context* context, const void* data, std::size_t n) {
   if (cut_ || detached())
     return false;
@@ -195,7 +165,7 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
   has_read_header_ = false;
   auto going_on = channel_ ? take_wire(context, {bytes, n}) : take_plain(context, {bytes, n});
   if (!has_read_header_)
-    ++partial_reads_;
+    continued_ = heard_;
   return going_on;
 }
 
@@ -226,18 +196,16 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
 
 bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& payload) {
   expects_payload_ = false;
-  if (hand_to_gateway(context, cafx::chars(payload)))
-    return !cut_;
   auto is_handshake = !peer();
   switch (filter_.take_payload(payload)) {
     case packet_verdict::cut: return reject();
     case packet_verdict::drop: ++state_->counters.dropped_packets; return true;
     case packet_verdict::pass: break;
   }
-  if (is_handshake && limits_->peers == peer_role::node)
-    state_->connections.add_node(this);
-  for (auto i = 0; i < 4; ++i) // the filter may have shortened the payload
-    cafx::chars(header_)[4 + static_cast<std::size_t>(i)] = static_cast<char>((payload.size() >> (8 * (3 - i))) & 0xff);
+  if (is_forged())
+    return true;
+  state_->counters.to_broker += count_messages(cafx::chars(header_));
+  write_big_endian(cafx::chars(header_).subspan(4, 4), payload.size()); // the filter may have shortened the payload
   staging_ = header_;
   if (!hand_to_broker(context))
     return false;
@@ -245,33 +213,41 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
   staging_.swap(payload);
   auto going_on = hand_to_broker(context);
   staging_.swap(payload);
-  // The broker forgets a closed connection later than this class, so only the broker knows what it has accepted.
-  if (going_on && is_handshake && origin_.accepted)
+  if (going_on && is_handshake && origin_.accepted) {
+    // The broker forgets a closed connection later than this class, so only the broker knows what it has accepted.
     is_unrouted_ = !static_cast<caf::io::basp_broker*>(parent())->instance.tbl().lookup_direct(hdl());
-  if (payload.capacity() > kept_buffer_bytes)
-    cafx::byte_buffer{}.swap(payload);
+    pause_for_one_turn();
+  }
   return going_on;
 }
 
-/// Delivers a frame without a sender, as the broker would. Returns false if the broker must get the packet.
-bool scribe::hand_to_gateway(cafx::execution_context* context, std::span<const char> payload) {
-  if (!frames_ || heard_ - broker_heard_ >= broker_silence_max)
+/// True if the packet has a frame that this peer must not send. Behind the broker, the connection of a frame is unknown.
+bool scribe::is_forged() {
+  auto sender = filter_.frame_sender();
+  if (!limits_->demands_proof || !sender)
     return false;
-  auto content = frames_->unpack(limits_->destination, cafx::chars(header_), payload);
-  if (!gateway_)
-    gateway_ = loop_.system().registry().get(limits_->destination).get();
-  auto gateway = gateway_.lock();
-  if (!content || !gateway)
+  auto why = reason_to_distrust(channel_->peer(), *sender);
+  if (why.empty())
     return false;
-  peer_scope scope{channel_ ? &channel_->peer() : nullptr};
-  cafx::enqueue(gateway, nullptr, caf::make_message(std::move(*content)), context);
+  ++state_->counters.dropped_packets;
+  if (auto suppressed = state_->auth_failures.admit(); suppressed >= 0)
+    network_log()->warn("refused a frame: {} ({} more since the last such line)", why, suppressed);
   return true;
 }
 
 bool scribe::hand_to_broker(cafx::execution_context* context) {
-  broker_heard_ = heard_;
-  peer_scope scope{channel_ ? &channel_->peer() : nullptr};
   return caf::io::scribe::consume(context, staging_.data(), staging_.size()) && !cut_ && !detached();
+}
+
+/// CAF ends the handles of a lost connection, and then posts a task that removes them by their number. That task must
+/// run before this connection makes a handle with the same number.
+void scribe::pause_for_one_turn() {
+  held_.emplace();
+  loop_.post([self = scribe_handle{this}] {
+    auto held = *std::exchange(self->held_, std::nullopt);
+    if (!self->cut_ && !self->detached())
+      self->take_plain(&self->loop_, cafx::chars(held));
+  });
 }
 
 bool scribe::reject() {
@@ -281,22 +257,15 @@ bool scribe::reject() {
 }
 
 bool scribe::take_wire(cafx::execution_context* context, std::span<const char> wire) {
-  std::unique_lock guard{sending_};
+  channel_bytes plain;
+  channel_bytes answer;
   auto was_open = channel_->is_open();
-  auto received = channel_->receive(wire, plain_, wire_);
+  auto received = channel_->receive(wire, plain, answer);
   is_proving_ = !channel_->is_open();
-  guard.unlock();
-  pass_wire(); // also if this is the last output before the end
+  pass_wire(answer); // also if this is the last output before the end
   if (!received)
     return distrust(received.error().message);
-  if (!was_open && !count_handshake(wire.size()))
-    return false;
-  auto plain = std::exchange(plain_, {}); // the broker may call this object again
-  auto going_on = take_plain(context, plain);
-  plain.clear();
-  free_if_large(plain);
-  plain_.swap(plain);
-  return going_on;
+  return (was_open || count_handshake(wire.size())) && take_plain(context, plain);
 }
 
 /// Limits the bytes of the handshake. At its end, the output that was held back is sent.
@@ -313,16 +282,9 @@ bool scribe::count_handshake(std::size_t wire_bytes) {
 }
 
 bool scribe::take_plain(cafx::execution_context* context, std::span<const char> plain) {
-  while (!plain.empty()) {
+  while (!plain.empty() && !held_) {
     auto whole = expects_payload_ ? filter_.payload_bytes() : packet_header_bytes;
     auto part = plain.first(std::min(plain.size(), whole - packet_.size()));
-    if (expects_payload_ && part.size() == whole && hand_to_gateway(context, part)) { // a whole frame needs no buffer
-      expects_payload_ = false;
-      plain = plain.subspan(whole);
-      if (cut_)
-        return false;
-      continue;
-    }
     if (plain.size() >= wire_bytes_max / 2) // a claimed size alone takes no memory
       packet_.reserve(whole);
     cafx::append(packet_, part);
@@ -338,34 +300,27 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
     free_if_large(packet);
     packet_.swap(packet);
   }
+  if (held_)
+    cafx::append(*held_, plain);
   return true;
 }
 
-void scribe::pass_wire() {
-  std::lock_guard guard{sending_};
-  cafx::append(stream_.wr_buf(), wire_);
-  wire_.clear();
-  free_if_large(wire_);
-  is_behind_ = stream_.send_now(this);
-}
-
-/// Appends to `wire_`. Call it under the lock.
-result<done> scribe::encode(std::span<const char> packets) {
-  if (channel_ && !packets.empty())
-    return channel_->send(packets, wire_);
-  wire_.insert(wire_.end(), packets.begin(), packets.end());
-  return done{};
+void scribe::pass_wire(std::span<const char> wire) {
+  cafx::append(stream_.wr_buf(), wire);
+  stream_.send_now(this);
 }
 
 bool scribe::send_output() {
-  std::unique_lock guard{sending_};
-  auto is_open = !channel_ || channel_->is_open();
-  auto encoded = is_open ? encode(cafx::chars(output_)) : done{};
-  guard.unlock();
-  if (!is_open)
+  if (output_.empty())
+    return true;
+  if (channel_ && !channel_->is_open())
     return output_.size() <= limits_->unproved_bytes_max
            || distrust("it is not authenticated, and too much output waits for it");
-  pass_wire();
+  std::span<const char> packets = cafx::chars(output_);
+  state_->counters.from_broker += count_messages(packets);
+  channel_bytes wire;
+  auto encoded = channel_ ? channel_->send(packets, wire) : done{};
+  pass_wire(channel_ ? wire : packets);
   output_.clear();
   free_if_large(output_);
   return encoded.ok() || distrust(encoded.error().message);
@@ -374,10 +329,7 @@ bool scribe::send_output() {
 /// Closes the connection of a peer that failed to authenticate or sent altered bytes.
 bool scribe::distrust(const std::string& why) {
   ++state_->counters.unproved;
-  {
-    std::lock_guard guard{sending_};
-    objection_ = why;
-  }
+  objection_ = why;
   auto suppressed = state_->auth_failures.admit();
   if (suppressed >= 0)
     network_log()->warn("closed the connection {} {}: {} ({} more since the last such line)",
@@ -387,20 +339,20 @@ bool scribe::distrust(const std::string& why) {
 }
 
 /// A peer does not tell why it refuses a secret. It only closes the connection.
-std::string scribe::objection(const caf::error& why) {
-  std::lock_guard guard{sending_};
-  if (objection_.empty() && is_proving_ && !is_late_ && why == caf::sec::disconnect_during_handshake)
+std::string scribe::objection(const caf::error& why) const {
+  if (why == caf::sec::incompatible_application_ids)
+    return "its " + std::string{cafx::setting_prefix}
+           + "middleman.app-identifiers has none of this process: give all nodes and clients a common one";
+  if (objection_.empty() && is_proving_ && why == caf::sec::disconnect_during_handshake)
     return "it has closed the connection during the authentication: check that both sides have the same secret";
   return objection_;
 }
 
-std::string scribe::explain(const caf::error& why) {
+std::string scribe::explain(const caf::error& why) const {
   if (auto reason = objection(why); !reason.empty())
     return reason;
   if (why != caf::sec::disconnect_during_handshake)
     return cafx::describe(loop_.system(), why);
-  if (is_late_)
-    return "it does not answer in time";
   if (!stream_.was_established())
     return "no process accepts the connection";
   return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
@@ -450,7 +402,6 @@ void scribe::check_time() {
   auto none = std::chrono::milliseconds{0};
   if (!peer() && now - born_ > limits_->handshake_timeout) {
     ++state_->counters.handshake_timeouts;
-    is_late_ = true;
     cut();
   } else if (limits_->idle_timeout > none && now - heard_ > limits_->idle_timeout) {
     ++state_->counters.idle_timeouts;

@@ -4,11 +4,9 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
-#include <mutex>
-#include <vector>
+#include <optional>
 
 #include "kommander/detail/caf_compat.hpp"
-#include "net/middleman/frame_packets.hpp"
 #include "net/middleman/handshake_gate.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/socket_limits.hpp"
@@ -39,9 +37,9 @@ public:
   /// Leaves the event loop. Waiting data is lost.
   void abandon();
 
-  /// Sends as much as the kernel takes at once, and leaves the rest to the event loop. This saves two turns of the loop
-  /// for most messages. Returns true if the loop still has to write.
-  bool send_now(const manager_ptr& manager);
+  /// Sends as much as the kernel takes at once, and leaves the rest to the event loop. So the last bytes before a cut
+  /// still leave.
+  void send_now(const manager_ptr& manager);
 
   /// True if TCP has established the connection, even if it has ended since. May be called by any thread.
   [[nodiscard]] bool was_established() const noexcept {
@@ -60,6 +58,9 @@ struct connection_origin {
   std::string address;                  ///< Address of the peer.
   std::shared_ptr<handshake_gate> gate; ///< Informed when the peer is authenticated. May be null.
 };
+
+/// Returns why `peer` must not send a frame in the name of `sender`. Empty: it may.
+std::string reason_to_distrust(const channel_peer& peer, node_id sender);
 
 /// CAF's broker sees this object as a connection. Only the middleman's thread calls its functions, except for the
 /// constructor and where a function says otherwise.
@@ -86,9 +87,6 @@ public:
   std::string addr() const override;
   std::uint16_t port() const override;
 
-  /// Sends a whole packet between those of the broker, after the handshake. May be called by any thread.
-  void send_packet(cafx::byte_buffer whole);
-
   /// Closes the connection and drops unsent data. May be called by any thread, also before the broker has the
   /// connection.
   void cut();
@@ -103,16 +101,17 @@ public:
   /// True if the handshake is complete and data has arrived recently.
   [[nodiscard]] bool is_lively() const;
 
-  /// Returns why the broker has failed to connect with the error `why`, for the user. May be called by any thread.
-  [[nodiscard]] std::string explain(const caf::error& why);
+  /// Returns why the broker has failed to connect with the error `why`, for the user. Any thread may call it after this
+  /// error, because the connection no longer changes.
+  [[nodiscard]] std::string explain(const caf::error& why) const;
 
-  /// The same if the authentication has failed. Otherwise empty.
-  [[nodiscard]] std::string objection(const caf::error& why);
+  /// The same if a process has answered and is refused. Otherwise empty.
+  [[nodiscard]] std::string objection(const caf::error& why) const;
 
-  /// Returns the number of reads that have only continued a packet. CAF's own packets are whole, and do not show that the
-  /// peer's link is alive. May be called by any thread.
-  [[nodiscard]] std::uint64_t partial_reads() const noexcept {
-    return partial_reads_;
+  /// Returns the time since the last read that has only continued a packet. CAF's own packets are whole, and do not show
+  /// that the peer's link is alive.
+  [[nodiscard]] std::chrono::steady_clock::duration since_partial_read() const {
+    return clock::now() - continued_;
   }
 
   [[nodiscard]] bool is_cut() const noexcept {
@@ -124,8 +123,9 @@ private:
 
   bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
-  bool hand_to_gateway(cafx::execution_context* context, std::span<const char> payload);
+  bool is_forged();
   bool hand_to_broker(cafx::execution_context* context);
+  void pause_for_one_turn();
   bool reject();
   void close_now();
 
@@ -133,8 +133,7 @@ private:
   bool take_plain(cafx::execution_context* context, std::span<const char> plain);
   bool count_handshake(std::size_t wire_bytes);
   bool send_output();
-  void pass_wire();
-  result<done> encode(std::span<const char> packets);
+  void pass_wire(std::span<const char> wire);
   bool distrust(const std::string& why);
 
   caf::io::network::default_multiplexer& loop_;
@@ -142,32 +141,24 @@ private:
   socket_limits_ptr limits_;
   socket_stream stream_;
   packet_filter filter_;
-  caf::weak_actor_ptr gateway_;         ///< Receiver of the frames. Null: not looked up yet.
-  std::optional<frame_packets> frames_; ///< Set on connections between nodes.
-  cafx::byte_buffer header_;            ///< Header of the packet that is being read.
-  cafx::byte_buffer staging_;           ///< Bytes that the base class passes to the broker.
+  cafx::byte_buffer header_;  ///< Header of the packet that is being read.
+  cafx::byte_buffer staging_; ///< Bytes that the base class passes to the broker.
   connection_origin origin_;
-  channel_ptr channel_;            ///< Null if the connection is not protected.
-  cafx::byte_buffer output_;       ///< Output of the broker since its last flush.
-  channel_bytes plain_;            ///< Bytes that the channel has decoded; empty between two calls.
-  cafx::byte_buffer packet_;       ///< Decoded part of a packet.
-  std::size_t unproved_bytes_ = 0; ///< Bytes received before the channel was open.
-  bool is_unrouted_ = false;       ///< True if the broker has kept an older connection of the peer.
+  channel_ptr channel_;                   ///< Null if the connection is not protected.
+  cafx::byte_buffer output_;              ///< Output of the broker since its last flush.
+  std::optional<cafx::byte_buffer> held_; ///< Decoded bytes that wait for the end of a pause. Unset: no pause.
+  cafx::byte_buffer packet_;              ///< Decoded part of a packet.
+  std::size_t unproved_bytes_ = 0;        ///< Bytes received before the channel was open.
+  bool is_unrouted_ = false;              ///< True if the broker has kept an older connection of the peer.
   bool launched_ = false;
   bool expects_payload_ = false;
   bool has_read_header_ = false; ///< True if the present read has completed the header of a packet.
-  std::atomic<std::uint64_t> partial_reads_{0};
+  bool is_proving_ = false;      ///< True if the peer has begun the authentication, and has not completed it.
+  std::string objection_;        ///< Reason of a failed authentication.
   std::atomic<bool> cut_{false};
-  std::atomic<bool> is_late_{false}; ///< True if the handshake has timed out.
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;
-  clock::time_point broker_heard_ = born_;
-
-  std::mutex sending_; ///< Protects the next fields, and changes of the channel.
-  channel_bytes wire_; ///< Encoded bytes that neither the socket nor `stream_` has.
-  std::string objection_;
-  bool is_proving_ = false; ///< True if the peer has begun the authentication, and has not completed it.
-  bool is_behind_ = false;  ///< True if `stream_` may have unsent bytes, which must leave first.
+  clock::time_point continued_ = born_; ///< Time of the last read without a header.
 };
 
 using scribe_handle = caf::intrusive_ptr<scribe>;

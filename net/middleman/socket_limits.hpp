@@ -31,6 +31,7 @@ struct socket_limits {
   std::uint64_t destination = 0;                        ///< The only actor that accepts messages. 0: none.
   bool any_destination = false;                         ///< True if answers to all actors are accepted.
   std::set<std::string, std::less<>> content_types;     ///< Accepted message types.
+  bool demands_proof = false; ///< True if the channel must have authenticated the sender of each frame.
 
   // Before the peer is authenticated.
   channel_factory_ptr channels;              ///< Protection of each connection. Null: none.
@@ -48,6 +49,9 @@ struct socket_counters {
   std::atomic<std::uint64_t> turned_away{0};     ///< Connections closed because the port was full.
   std::atomic<std::uint64_t> broken_packets{0};  ///< Connections closed because of an invalid packet.
   std::atomic<std::uint64_t> dropped_packets{0}; ///< Valid packets that are not allowed at this port.
+  std::atomic<std::uint64_t> refused_frames{0};  ///< Frames that the gateway has refused.
+  std::atomic<std::uint64_t> to_broker{0};       ///< Messages that CAF's broker has taken from connections.
+  std::atomic<std::uint64_t> from_broker{0};     ///< Messages that CAF's broker has written to connections.
   std::atomic<std::uint64_t> handshake_timeouts{0};
   std::atomic<std::uint64_t> idle_timeouts{0};
   std::atomic<std::uint64_t> overflows{0}; ///< Connections closed because the peer did not read.

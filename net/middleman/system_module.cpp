@@ -1,11 +1,11 @@
 #include "net/middleman/system_module.hpp"
 
 #include <algorithm>
-#include <random>
 
 #include <openssl/evp.h>
 
 #include "actors/common/descriptors.hpp"
+#include "actors/common/entropy.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "net/codec/frame.hpp"
 #include "net/log.hpp"
@@ -18,7 +18,7 @@ void setup_network(caf::actor_system_config& config, const raft_config* raft) {
   occupy_standard_descriptors(); // before CAF opens files and sockets
   net::network_log();            // creates the logger, so that a level set for all loggers applies to it
   cafx::add_types<caf::id_block::kommander_frames>(config);
-  cafx::set_number(config, "middleman.workers", 0);
+  cafx::set_number(config, "middleman.workers", 0); // a default, which saves a change of threads
   net::add_network_state(config, raft);
 }
 
@@ -31,15 +31,14 @@ result<done> reload_certificates() {
 namespace kommander::net {
 
 caf::node_id make_unique_node_id(const std::string& name) {
-  std::random_device random;
   std::array<std::uint8_t, basp::host_id_bytes> host{};
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned n = 0;
   if (!name.empty() && EVP_Digest(name.data(), name.size(), digest, &n, EVP_sha256(), nullptr) == 1 && n >= host.size())
     std::copy_n(digest, host.size(), host.begin());
   else
-    std::generate(host.begin(), host.end(), [&random] { return static_cast<std::uint8_t>(random()); });
-  return caf::make_node_id(random() | 1u, host); // CAF treats 0 as no id
+    std::generate(host.begin(), host.end(), [] { return static_cast<std::uint8_t>(draw_entropy()); });
+  return caf::make_node_id(static_cast<std::uint32_t>(draw_entropy() | 1), host); // CAF treats 0 as no id
 }
 
 void connection_table::add(scribe* connection) {
@@ -48,26 +47,11 @@ void connection_table::add(scribe* connection) {
 
 void connection_table::remove(scribe* connection) {
   std::erase(entries_, connection);
-  std::lock_guard guard{mutex_};
-  std::erase_if(nodes_, [=](const auto& each) { return each.second == connection; });
 }
 
-void connection_table::add_node(scribe* connection) {
-  std::lock_guard guard{mutex_};
-  nodes_.emplace_back(connection->peer(), connection);
-}
-
-scribe_handle connection_table::find_node(const caf::node_id& peer, const scribe* preferred) const {
-  std::lock_guard guard{mutex_};
-  scribe* found = nullptr;
-  for (const auto& [id, connection] : nodes_) {
-    if (connection->is_cut() || id != peer)
-      continue;
-    found = connection;
-    if (found == preferred)
-      break;
-  }
-  return scribe_handle{found};
+bool connection_table::is_receiving(const caf::node_id& peer, std::chrono::milliseconds time) const {
+  return std::ranges::any_of(
+    entries_, [&](const scribe* each) { return each->peer() == peer && each->since_partial_read() < time; });
 }
 
 bool connection_table::may_introduce(const caf::node_id& peer, const scribe* asking) const {

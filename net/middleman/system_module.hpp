@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -15,7 +14,7 @@ namespace kommander::net {
 
 class scribe;
 
-/// Open connections of an actor system, oldest first. Only for the middleman's thread, except `find_node`.
+/// Open connections of an actor system, oldest first. Only for the middleman's thread.
 class connection_table {
 public:
   void add(scribe* connection);
@@ -28,16 +27,11 @@ public:
   /// Closes the connections to `peer`, except for the youngest one unless `all` is set.
   void cut(const caf::node_id& peer, bool all);
 
-  /// Notes that a connection to another node has completed its handshake.
-  void add_node(scribe* connection);
-
-  /// Returns such a connection to `peer`: `preferred` if it is open, or else the youngest one, or null. For any thread.
-  [[nodiscard]] caf::intrusive_ptr<scribe> find_node(const caf::node_id& peer, const scribe* preferred) const;
+  /// True if a part of a packet from `peer` has arrived within `time`.
+  [[nodiscard]] bool is_receiving(const caf::node_id& peer, std::chrono::milliseconds time) const;
 
 private:
   std::vector<scribe*> entries_;
-  mutable std::mutex mutex_; ///< Protects `nodes_`.
-  std::vector<std::pair<caf::node_id, scribe*>> nodes_;
 };
 
 /// Shared with the sockets, some of which outlive their actor system for a short time.

@@ -27,6 +27,7 @@ socket_limits limits_of(const transport_context& context, caf::actor_id gateway_
   limits.takeover_timeout = takeover_timeout;
   limits.destination = gateway_id;
   limits.content_types.emplace(frame_content_type);
+  limits.demands_proof = context.security.mode != auth_mode::disabled;
   limits.handshakes_per_second = context.handshakes_per_second;
   limits.handshake_burst = 4 * context.handshakes_per_second;
   return limits;
@@ -99,13 +100,12 @@ result<endpoint> middleman_transport_impl::open(caf::actor_system& system, netwo
     make_channel_factory(context.security, {channel_purpose::nodes, context.self.id, context.cluster_id, *at});
   if (!guarded.ok())
     return guarded.error();
-  auto gate = make_gateway(system, context.self.id, context.cluster_id, context.introduced,
-                           context.security.mode != auth_mode::disabled, context.name_of);
-  auto limits = limits_of(context, gate->id());
+  auto gate = spawn_gateway(system, context);
+  auto limits = limits_of(context, gate.id());
   limits.channels = guarded->channels;
-  auto port = open_port::open(system, *at, gate, gateway_interface(), limits);
+  auto port = open_port::open(system, *at, caf::actor_cast<caf::strong_actor_ptr>(gate), gateway_interface(), limits);
   if (!port.ok()) {
-    static_cast<gateway&>(*gate->get()).close();
+    caf::anon_send_exit(gate, caf::exit_reason::user_shutdown);
     return port.error();
   }
   std::lock_guard guard{mutex_};
@@ -115,7 +115,7 @@ result<endpoint> middleman_transport_impl::open(caf::actor_system& system, netwo
   context.self.address.port = port_->where().port;
   settings_.context = std::move(context);
   settings_.access = std::move(access);
-  settings_.gateway = std::move(gate);
+  settings_.gateway = caf::actor_cast<caf::strong_actor_ptr>(gate);
   settings_.limits = std::make_shared<const socket_limits>(limits);
   return settings_.context.self.address;
 }
@@ -144,7 +144,8 @@ void middleman_transport_impl::stop() {
   if (!port_)
     return;
   port_->close();
-  static_cast<gateway&>(*settings_.gateway->get()).close();
+  if (!settings_.access.state->stopped)
+    caf::anon_send_exit(caf::actor_cast<caf::actor>(settings_.gateway), caf::exit_reason::user_shutdown);
   port_ = nullptr;
   settings_.access.state->has_node = false;
   std::lock_guard guard{mutex_};

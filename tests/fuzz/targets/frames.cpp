@@ -1,7 +1,6 @@
 // Fuzz target: bodies of Raft messages, frames, and packets of CAF's protocol. The first byte selects one.
 #include "net/codec/frame.hpp"
 #include "net/codec/message_codec.hpp"
-#include "net/middleman/frame_packets.hpp"
 #include "net/middleman/packet_filter.hpp"
 #include "tests/fuzz/targets/check.hpp"
 
@@ -27,7 +26,6 @@ struct world {
   fuzz_config config;
   caf::actor_system system{config};
   socket_limits_ptr limits = make_limits();
-  frame_packets frames{system};
   packet_filter greeted{system, limits, true, {}};
 
   static socket_limits_ptr make_limits() {
@@ -72,12 +70,14 @@ void try_frame(std::string_view input) {
     demand(!check_frame(x), "a frame that was loaded is sound");
 }
 
-void check_passed(world& in, cafx::byte_buffer& payload) {
+void check_passed(world& in, const packet_filter& filter, cafx::byte_buffer& payload) {
   caf::message x;
   // CAF creates an empty message if it cannot read one.
   demand(!cafx::load(&in.system, cafx::chars(payload).subspan(net::basp::dialect.stages_bytes), x) || x.empty()
            || x.match_elements<frame>(),
          "only frames pass");
+  if (x.match_elements<frame>() && x.get_as<frame>(0).version == protocol_version)
+    demand(filter.frame_sender() == x.get_as<frame>(0).sender, "the filter and the broker read the same sender");
   demand(basp::is_harmless(in.system, cafx::chars(payload)), "the broker survives each message that passes");
 }
 
@@ -89,20 +89,17 @@ void try_packets(packet_filter filter, std::string_view input, world& in) {
       return;
     demand(filter.payload_bytes() <= std::max(in.limits->payload_bytes_max, introduction_bytes_max),
            "lengths have a limit");
-    auto header = input.substr(0, packet_header_bytes);
     input.remove_prefix(packet_header_bytes);
     if (input.size() < filter.payload_bytes())
       return;
     cafx::byte_buffer payload;
     cafx::append(payload, input.substr(0, filter.payload_bytes()));
     input.remove_prefix(payload.size());
-    auto unpacked = in.frames.unpack(gateway, header, cafx::chars(payload));
     auto verdict = payload.empty() ? packet_verdict::drop : filter.take_payload(payload);
-    demand(!unpacked || verdict == packet_verdict::pass, "a connection unpacks only what the filter passes");
     if (verdict == packet_verdict::cut)
       return;
     if (verdict == packet_verdict::pass && type == caf::io::basp::message_type::direct_message)
-      check_passed(in, payload);
+      check_passed(in, filter, payload);
   }
 }
 

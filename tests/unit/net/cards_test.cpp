@@ -46,7 +46,7 @@ CAF_TEST(a link carries no messages for another disk of its peer) {
 
 CAF_TEST(a peer with a refused card learns the reason and is accepted with another card) {
   auto lines = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(1000);
-  auto log = net::network_log();
+  auto log = spdlog::get(net::network_log()->name());
   log->sinks().push_back(lines);
   std::atomic<std::uint64_t> start{3};
   {

@@ -7,6 +7,8 @@
 
 #include "net/log.hpp"
 #include "net/middleman/gateway.hpp"
+#include "net/middleman/scribe.hpp"
+#include "net/middleman/system_module.hpp"
 #include "tests/unit/net/support.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -18,13 +20,15 @@ using net::frame_kind;
 namespace {
 
 struct fixture {
-  fixture()
-    : log_before{net::network_log()},
-      gate{net::make_gateway(system, node_2, "red", [this](const node_info& x) { introduced.push_back(x); })} {
+  fixture() : log_before{spdlog::get(net::network_log()->name())} {
+    node.self.id = node_2;
+    node.cluster_id = "red";
+    node.introduced = [this](const node_info& x) { introduced.push_back(x); };
+    gate = net::spawn_gateway(system, node);
     spdlog::drop("kommander.net");
     auto sink = std::make_shared<spdlog::sinks::ostream_sink_mt>(log);
     spdlog::register_logger(std::make_shared<spdlog::logger>("kommander.net", std::move(sink)));
-    object().attach_link(node_1, caf::actor_cast<caf::strong_actor_ptr>(link));
+    link->send(gate, net::attach_link{node_1});
     hello.cluster = "red";
     hello.sender = node_1;
     hello.receiver = node_2;
@@ -37,18 +41,27 @@ struct fixture {
   ~fixture() {
     spdlog::drop("kommander.net");
     spdlog::register_logger(log_before);
-    object().close();
+    self->send_exit(gate, caf::exit_reason::user_shutdown);
+    self->wait_for(gate);
   }
 
-  net::gateway& object() {
-    return static_cast<net::gateway&>(*gate->get());
+  std::uint64_t refusals() {
+    return net::state_of(system)->counters.refused_frames;
+  }
+
+  /// Returns when the gateway has handled all earlier messages.
+  void settle() {
+    caf::scoped_actor asker{system};
+    asker->request(gate, caf::infinite, net::attach_question{UINT64_MAX})
+      .receive([] {}, [](const caf::error&) { CAF_FAIL("the gateway has ended"); });
   }
 
   void send(const frame& x) {
-    self->send(caf::actor_cast<caf::actor>(gate), x);
+    self->send(gate, x);
+    settle();
   }
 
-  /// Returns the message in the mailbox of `self` or `link`. No wait is necessary, because this thread has sent it.
+  /// Returns the message in the mailbox of `self` or `link`.
   static std::optional<frame> received(caf::scoped_actor& receiver) {
     std::optional<frame> result;
     if (receiver->has_next_message())
@@ -59,9 +72,9 @@ struct fixture {
   /// Sends `x`, which must be refused with a line that has all of `words`, and returns the answer.
   std::optional<frame> check_refused(const frame& x, const std::vector<std::string>& words) {
     log.str("");
-    auto refused = object().refused();
+    auto refused = refusals();
     send(x);
-    CAF_CHECK_EQUAL(object().refused(), refused + 1);
+    CAF_CHECK_EQUAL(refusals(), refused + 1);
     for (const auto& word : words)
       CAF_CHECK_NOT_EQUAL(log.str().find(word), std::string::npos);
     return received(self);
@@ -74,7 +87,8 @@ struct fixture {
   std::shared_ptr<spdlog::logger> log_before;
   std::ostringstream log;
   std::vector<node_info> introduced;
-  caf::strong_actor_ptr gate;
+  transport_context node;
+  caf::actor gate;
   frame hello;
 };
 
@@ -92,29 +106,29 @@ CAF_TEST(a hello to any node is answered by a refusal that is not counted) {
   CAF_CHECK_EQUAL(answer->epoch, hello.epoch);
   CAF_CHECK(!received(link));
   CAF_CHECK(introduced.empty());
-  CAF_CHECK_EQUAL(object().refused(), 0u);
+  CAF_CHECK_EQUAL(refusals(), 0u);
   hello.cluster = "blue"; // frames of another cluster are still refused
   check_refused(hello, {"blue", "red"});
 }
 
 CAF_TEST(a refusal goes to its question only while that is open) {
-  caf::scoped_actor asker{system};
+  std::optional<caf::scoped_actor> asker{std::in_place, system};
   frame refusal = hello;
   refusal.kind = frame_kind::refusal;
   refusal.sequence = 0;
   refusal.body = {};
   refusal.sender = node_id{9}; // there is no link to it
-  object().attach_question(4, caf::actor_cast<caf::strong_actor_ptr>(asker));
+  (*asker)->send(gate, net::attach_question{4});
   send(refusal);
-  auto got = received(asker);
+  auto got = received(*asker);
   CAF_REQUIRE(got);
   CAF_CHECK(got->sender == node_id{9});
   refusal.epoch = 5; // of another question
   send(refusal);
+  CAF_CHECK(!received(*asker));
   refusal.epoch = 4;
-  object().detach_question(4);
-  send(refusal);
-  CAF_CHECK(!received(asker));
+  asker.reset();
+  check_refused(refusal, {});
 }
 
 CAF_TEST(frames of a peer go to its link) {
@@ -122,7 +136,7 @@ CAF_TEST(frames of a peer go to its link) {
   auto got = received(link);
   CAF_REQUIRE(got);
   CAF_CHECK_EQUAL(got->epoch, 4u);
-  CAF_CHECK_EQUAL(object().refused(), 0u);
+  CAF_CHECK_EQUAL(refusals(), 0u);
 }
 
 CAF_TEST(a frame of another protocol version is refused with both versions named) {
@@ -182,59 +196,62 @@ CAF_TEST(refusals fill neither the log nor the network) {
   for (auto i = 0; i < 100; ++i)
     CAF_CHECK(!check_refused(hello, {}));
   CAF_CHECK_EQUAL(log.str(), "");
-  CAF_CHECK_EQUAL(object().refused(), 101u);
+  CAF_CHECK_EQUAL(refusals(), 101u);
 }
 
 CAF_TEST(after a link has gone its frames are refused) {
-  object().detach_link(node_1, nullptr); // of another link
-  CAF_CHECK_EQUAL(object().refused(), 0u);
-  object().detach_link(node_1, caf::actor_cast<caf::strong_actor_ptr>(link));
+  {
+    caf::scoped_actor replaced{system};
+    replaced->send(gate, net::attach_link{node_1});
+    link->send(gate, net::attach_link{node_1});
+    settle();
+  }
+  send(hello);
+  CAF_CHECK(received(link));
+  {
+    caf::scoped_actor last{system};
+    last->send(gate, net::attach_link{node_1});
+    settle();
+  }
   CAF_CHECK(check_refused(hello, {"node 1 is not a member"}));
 }
 
-CAF_TEST(messages that are no frames are refused and orders to end ignored) {
-  self->send(caf::actor_cast<caf::actor>(gate), 42);
-  CAF_CHECK_EQUAL(object().refused(), 1u);
-  self->send_exit(caf::actor_cast<caf::actor>(gate), caf::exit_reason::user_shutdown);
+CAF_TEST(messages that are no frames are refused) {
+  self->send(gate, caf::message{});
+  caf::anon_send(gate, 42);
   send(hello);
+  CAF_CHECK_EQUAL(refusals(), 1u);
+  CAF_CHECK_NOT_EQUAL(log.str().find("it cannot be read"), std::string::npos);
   CAF_CHECK(received(link));
 }
 
-CAF_TEST(a gateway that demands proof refuses frames of other or unknown nodes) {
-  object().close();
-  gate = net::make_gateway(system, node_2, "red", {}, true);
-  object().attach_link(node_1, caf::actor_cast<caf::strong_actor_ptr>(link));
-  CAF_CHECK(check_refused(hello, {"its connection is not authenticated as node 1"}));
-  net::channel_peer peer;
-  net::peer_scope speaking{&peer};
-  CAF_CHECK(check_refused(hello, {}));
-  peer.proved = true;
-  peer.node = node_3;
-  CAF_CHECK(check_refused(hello, {}));
-  peer.node = {};
-  peer.client = true;
-  CAF_CHECK(check_refused(hello, {}));
-  peer.client = false; // a member of the cluster with an unknown id
-  send(hello);
-  CAF_CHECK(received(link));
-  peer.node = node_1;
-  send(hello);
-  CAF_CHECK(received(link));
-  // A forged refusal does not reach the link. A real one does.
-  hello.kind = frame_kind::refusal;
-  peer.node = node_3;
-  CAF_CHECK(!check_refused(hello, {}));
-  CAF_CHECK(!received(link));
+CAF_TEST(the id of a gateway cannot be guessed) {
+  auto other = net::spawn_gateway(system, node);
+  auto distance = std::max(gate.id(), other.id()) - std::min(gate.id(), other.id());
+  CAF_CHECK_GREATER(distance, 1'000'000u);
+  self->send_exit(other, caf::exit_reason::user_shutdown);
 }
 
-CAF_TEST(the refusal of a frame in the name of another node has both names and the remedy) {
-  object().close();
-  gate = net::make_gateway(system, node_2, "red", {}, true, [](node_id id) { return "n" + to_string(id); });
-  object().attach_link(node_1, caf::actor_cast<caf::strong_actor_ptr>(link));
-  net::channel_peer peer{true, false, node_3, {}};
-  net::peer_scope speaking{&peer};
-  CAF_CHECK(check_refused(hello, {"n3 sends it in the name of n1", "a certificate with its own name"}));
-  CAF_CHECK(!received(link));
+CAF_TEST(a connection may only carry frames of the node that it has proved) {
+  auto reason = [](net::channel_peer peer) { return net::reason_to_distrust(peer, node_1); };
+  CAF_CHECK_EQUAL(reason({}), "its connection is not authenticated as node 1");
+  CAF_CHECK_EQUAL(reason({true, true, {}, {}}), "a client sends it in the name of node 1");
+  CAF_CHECK_EQUAL(reason({true, false, {}, {}}), ""); // a member of the cluster with an unknown id
+  CAF_CHECK_EQUAL(reason({true, false, node_1, {}}), "");
+  remember_node_name("n3");
+  CAF_CHECK_EQUAL(reason({true, false, derive_node_id("n3"), {}}),
+                  "node n3 sends it in the name of node 1: give each node a certificate with its own name");
+}
+
+CAF_TEST(the sender of each kind of frame is found before the broker reads it) {
+  hello.sender = node_3;
+  for (auto kind : {frame_kind::hello, frame_kind::refusal, frame_kind::data}) {
+    hello.kind = kind;
+    CAF_CHECK(net::sender_of_frame(cafx::save(nullptr, hello)) == node_3);
+  }
+  CAF_CHECK(!net::sender_of_frame(cafx::save(nullptr, hello).substr(0, 9)));
+  ++hello.version; // the gateway refuses it
+  CAF_CHECK(!net::sender_of_frame(cafx::save(nullptr, hello)));
 }
 
 CAF_TEST(the log names a node that is not a member yet) {

@@ -10,6 +10,7 @@
 #include "net/log.hpp"
 #include "net/middleman/peer_link_actor.hpp"
 #include "net/middleman/socket.hpp"
+#include "tests/support/text.hpp"
 #include "tests/unit/net/support.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -64,9 +65,7 @@ struct fixture {
   }
 };
 
-bool contains(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+using kommander::test::contains;
 
 } // namespace
 
@@ -84,7 +83,7 @@ CAF_TEST(nodes tell each other their host names and meet) {
 
 CAF_TEST(a name is resolved again after each failure and its reason is logged once) {
   auto lines = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(1000);
-  auto log = net::network_log();
+  auto log = spdlog::get(net::network_log()->name());
   log->sinks().push_back(lines);
   test_node one{node_1, 0, "test", {}, transport()};
   test_node two{node_2};

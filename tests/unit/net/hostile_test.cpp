@@ -3,9 +3,9 @@
 
 #include "net/codec/frame.hpp"
 #include "net/middleman/system_module.hpp"
+#include "tests/support/this_process.hpp"
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
-#include "tests/support/this_process.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -232,6 +232,48 @@ CAF_TEST(a connection that begins while the broker still knows the previous one 
   sent_all.set_value();
   CAF_CHECK(next.socket().await_close());
   CAF_CHECK_EQUAL(counters().idle_timeouts.load(), 0u);
+}
+
+// CAF ends the handles of the previous connection, and removes them by their number in the next turn of its loop.
+CAF_TEST(the end of a connection does not take the handles of the next one) {
+  frame hello;
+  hello.cluster = "test";
+  hello.sender = node_3;
+  hello.receiver = node_2;
+  hello.kind = net::frame_kind::hello;
+  hello.body = bytes{net::encode_introduction({"127.0.0.1", 4000})};
+  auto is_answered = [&](raw_socket& socket) {
+    for (caf::io::basp::header head; cafx::load(&attacker, socket.receive(caf::io::basp::header_size), head);) {
+      socket.receive(head.payload_len);
+      if (head.operation == basp_type::direct_message && head.dest_actor == 77)
+        return true;
+    }
+    return false;
+  };
+  for (auto round = 0; round < 10; ++round) {
+    auto id = net::make_unique_node_id("");
+    auto previous = std::make_unique<basp_client>(attacker, target(), id);
+    auto greeting = writer.packet(basp_type::direct_message, writer.content(caf::make_message(hello)),
+                                  basp_writer::normal, 77, previous->published());
+    previous->socket().send(greeting);
+    CAF_REQUIRE(is_answered(previous->socket()));
+    auto accepted = counters().accepted.load();
+    raw_socket next{target()};
+    CAF_REQUIRE(eventually([&] { return counters().accepted > accepted; }));
+    auto& loop = two.system().middleman().backend();
+    std::promise<void> sent_all;
+    loop.post([&] {
+      loop.post([&] { // the loop sees the end after this task, and the new bytes after the broker's turn
+        previous.reset();
+        loop.post([&] {
+          next.send(writer.packet(basp_type::client_handshake, writer.bytes_of(id)) + greeting);
+          sent_all.set_value();
+        });
+      });
+    });
+    sent_all.get_future().wait();
+    CAF_CHECK(is_answered(next));
+  }
 }
 
 CAF_TEST(a hello from another process does not take a link over) {

@@ -1,9 +1,12 @@
 #define CAF_SUITE net_middleman
 
 #include <optional>
+#include <set>
 
 #include "net/codec/frame.hpp"
 #include "net/middleman/port.hpp"
+#include "net/middleman/system_module.hpp"
+#include "tests/support/skip.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 #include "tests/unit/net/support.hpp"
 
@@ -47,6 +50,74 @@ CAF_TEST(messages flow both ways and in order) {
   CAF_CHECK(one.await(node_2, [](const link_status& x) { return x.unacked_bytes == 0; }));
 }
 
+CAF_TEST(each frame passes the broker of its sender and that of its receiver) {
+  test_node one{node_1};
+  test_node two{node_2};
+  two.open_link(one.self());
+  CAF_REQUIRE(!two.status(node_1).connected); // the link exists now, so the gateway refuses no hello
+  one.open_link(two.self());
+  CAF_REQUIRE(one.await_connected(node_2));
+  constexpr std::size_t count = 500;
+  for (std::uint64_t i = 1; i <= count; ++i) {
+    one.send(node_2, {make_append(i, std::string(i == count ? 3'000'000 : 10, 'x'), node_1, node_2)});
+    CAF_REQUIRE_EQUAL(two.in().await(node_1, i).size(), i);
+    two.send(node_1, {make_heartbeat(i)});
+    CAF_REQUIRE_EQUAL(one.in().await(node_2, i).size(), i);
+  }
+  for (auto [node, peer] : {std::pair{&one, node_2}, std::pair{&two, node_1}}) {
+    const auto& broker = net::state_of(node->system())->counters;
+    CAF_CHECK(node->await(peer, [&](const link_status& link) {
+      return broker.from_broker == link.frames_sent && broker.to_broker == link.frames_received + link.frames_refused;
+    }));
+    CAF_CHECK_GREATER(broker.from_broker.load(), count);
+    CAF_CHECK_GREATER(broker.to_broker.load(), count);
+  }
+}
+
+CAF_TEST(the thread of the network neither calls nor destroys the functions of the application) {
+  struct witness {
+    void note() {
+      std::lock_guard guard{mutex};
+      threads.insert(std::this_thread::get_id());
+    }
+
+    std::mutex mutex;
+    std::set<std::thread::id> threads;
+  } seen;
+  std::atomic<int> strangers{0};
+  std::atomic<int> delivered{0};
+  std::thread::id network;
+  {
+    test_node two{node_2, 0, "test", [&](transport_context& x) {
+                    std::shared_ptr<witness> held{&seen, [](witness* last) { last->note(); }};
+                    x.deliver = [held, &delivered](node_id, std::vector<raft_message>&&) {
+                      held->note();
+                      ++delivered;
+                    };
+                    x.introduced = [held, &strangers](const node_info& peer) {
+                      held->note();
+                      strangers += peer.id == node_3;
+                    };
+                    x.name_of = [held](node_id) {
+                      held->note();
+                      return std::string{"a node"};
+                    };
+                    x.card = [held] {
+                      held->note();
+                      return node_card{};
+                    };
+                  }};
+    network = two.system().middleman().backend().thread_id();
+    test_node one{node_1};
+    test_node three{node_3};
+    CAF_REQUIRE(join_nodes(one, two));
+    one.send(node_2, {make_heartbeat(1)});
+    three.open_link(two.self(), true);
+    CAF_REQUIRE(eventually([&] { return delivered > 0 && strangers > 0; }));
+  }
+  CAF_CHECK(network != std::thread::id{} && !seen.threads.contains(network));
+}
+
 CAF_TEST(a message of five mebibytes arrives whole and a larger one than allowed does not ) {
   test_node one{node_1, 0, "test", [](transport_context& x) { x.message_bytes_max = std::size_t{6} << 20; }};
   test_node two{node_2};
@@ -83,7 +154,7 @@ CAF_TEST(a peer that restarts on its port is found again whichever side dials) {
   }
 }
 
-CAF_TEST(a link keeps its connection if CAF ends the handle of the peer by mistake) {
+CAF_TEST(both links come up again if CAF ends the handle of the peer) {
   test_node one{node_1};
   test_node two{node_2};
   CAF_REQUIRE(join_nodes(one, two));
@@ -92,10 +163,9 @@ CAF_TEST(a link keeps its connection if CAF ends the handle of the peer by mista
   CAF_REQUIRE(access.ok());
   auto& broker = dynamic_cast<caf::io::basp_broker&>(*caf::actor_cast<caf::abstract_actor*>(access->broker));
   CAF_REQUIRE(!broker.proxies().empty());
-  broker.proxies().clear(); // as after the late end of an earlier connection
-  auto after = one.status(node_2);
-  CAF_CHECK(after.connected);
-  CAF_CHECK_EQUAL(after.connects, connects);
+  broker.proxies().clear();
+  CAF_REQUIRE(one.await(node_2, [=](const link_status& x) { return x.connected && x.connects > connects; }));
+  CAF_REQUIRE(two.await_connected(node_1));
   one.send(node_2, {make_heartbeat(1)});
   two.send(node_1, {make_heartbeat(2)});
   CAF_CHECK_EQUAL(two.in().await(node_1, 1).size(), 1u);
@@ -127,7 +197,7 @@ CAF_TEST(localhost and version six of the internet protocol will do) {
     auto at = [host](transport_context& x) { x.self.address.host = host; };
     test_node one{node_1, 0, "test", at};
     if (!one.error().empty() && std::string{host} == "::1") {
-      CAF_MESSAGE("this machine has no IPv6: " << one.error());
+      kommander::test::skip("this machine has no IPv6: " + one.error());
       continue;
     }
     test_node two{node_2, 0, "test", at};

@@ -2,9 +2,10 @@
 #define CAF_SUITE net_stalled_peer
 
 #include "net/link/pace.hpp"
+#include "tests/support/skip.hpp"
+#include "tests/support/this_process.hpp"
 #include "tests/unit/net/fake_peer.hpp"
 #include "tests/unit/net/support.hpp"
-#include "tests/support/this_process.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -71,6 +72,7 @@ CAF_TEST(a peer that accepts and never reads costs a bounded amount of memory an
   CAF_CHECK_LESS(resident_bytes(), before + 4 * (window_bytes + queue_bytes));
 #else
   CAF_CHECK_GREATER(before, 0u);
+  kommander::test::skip("the address sanitizer keeps freed memory, so the bound of the memory is not checked");
 #endif
   check_other_link();
   // Control messages still leave, beyond the window.

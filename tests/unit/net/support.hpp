@@ -10,7 +10,7 @@
 #include "kommander/messages.hpp"
 #include "kommander/raft.hpp"
 #include "kommander/transport.hpp"
-#include "tests/unit/net/eventually.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/unit/net/messages.hpp"
 
 #include <caf/io/all.hpp>
