@@ -5,8 +5,7 @@ project(kommander VERSION 0.1.0 LANGUAGES CXX
 option(BUILD_SHARED_LIBS "Build kommander as a shared library" OFF)
 option(KOMMANDER_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(KOMMANDER_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
-option(KOMMANDER_SERVER_STATIC_ROCKSDB "Link RocksDB into kommander-server, which then takes less memory" ON)
-option(KOMMANDER_SANITIZE "Build with the address and undefined-behaviour sanitizers" OFF)
+set(KOMMANDER_SANITIZE "" CACHE STRING "Sanitizers to build with: address,undefined or thread")
 
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE Release CACHE STRING "Debug, Release, RelWithDebInfo or MinSizeRel" FORCE)
@@ -36,8 +35,6 @@ find_package(CppHttplib 0.11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(RocksDB REQUIRED)
-# The program chooses for all its parts, because two copies of RocksDB would have separate locks of files.
-set(kommander_rocksdb "$<IF:$<BOOL:$<TARGET_PROPERTY:KOMMANDER_STATIC_ROCKSDB>>,RocksDB::rocksdb,RocksDB::rocksdb-shared>")
 find_package(spdlog REQUIRED)
 find_package(SQLite3 REQUIRED)
 find_package(xxHash REQUIRED)
@@ -63,10 +60,12 @@ elseif(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(kommander_flags INTERFACE -Wno-deprecated-declarations -Wno-unused-lambda-capture)
 endif()
 if(KOMMANDER_SANITIZE)
-  target_compile_options(kommander_flags INTERFACE -fsanitize=address,undefined -fno-sanitize=null
+  target_compile_options(kommander_flags INTERFACE -fsanitize=${KOMMANDER_SANITIZE} -fno-sanitize=null
                          -fno-sanitize-recover=all -fno-omit-frame-pointer)
-  target_link_options(kommander_flags INTERFACE -fsanitize=address,undefined)
-  target_compile_definitions(kommander_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:__SANITIZE_ADDRESS__>) # as GCC does
+  target_link_options(kommander_flags INTERFACE -fsanitize=${KOMMANDER_SANITIZE})
+  if(KOMMANDER_SANITIZE MATCHES address)
+    target_compile_definitions(kommander_flags INTERFACE $<$<CXX_COMPILER_ID:Clang>:__SANITIZE_ADDRESS__>) # as GCC does
+  endif()
 endif()
 
 # The programs use mimalloc where it is installed: under load, glibc's allocator takes a fifth of the processor time.
@@ -98,10 +97,10 @@ function(kommander_library target)
   target_include_directories(${target} PUBLIC "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>"
                              "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
   target_link_libraries(${target} PUBLIC CAF::core CAF::io
-                        PRIVATE CppHttplib::CppHttplib OpenSSL::SSL ${kommander_rocksdb} spdlog::spdlog SQLite::SQLite3
+                        PRIVATE CppHttplib::CppHttplib OpenSSL::SSL RocksDB::rocksdb-shared spdlog::spdlog SQLite::SQLite3
                                 xxHash::xxhash)
   if(KOMMANDER_SANITIZE)
-    target_link_options(${target} PUBLIC -fsanitize=address,undefined)
+    target_link_options(${target} PUBLIC -fsanitize=${KOMMANDER_SANITIZE})
   endif()
 endfunction()
 

@@ -37,10 +37,6 @@ install(FILES examples/server/README.md examples/server/alerts.yml examples/serv
         DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" ${server})
 install(DIRECTORY examples/server/handbook DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" ${server})
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" RENAME copyright ${server})
-get_target_property(contains_rocksdb kommander-server KOMMANDER_STATIC_ROCKSDB)
-if(contains_rocksdb)
-  install(FILES cmake/packages/copyright.rocksdb DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommander-server" ${server})
-endif()
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/kommanderctl" RENAME copyright ${tool})
 install(FILES LICENSE DESTINATION "${CMAKE_INSTALL_DATADIR}/doc/libkommander-dev" RENAME copyright)
 

@@ -5,8 +5,12 @@
 find_program(KOMMANDER_CCACHE ccache)
 if(KOMMANDER_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1
+      env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${KOMMANDER_CCACHE}")
+  # GCC recognizes a precompiled file with `#pragma once` by its bytes, comments included. So ccache must compare these files.
+  set(kommander_header_launcher env CCACHE_DEPEND=1 CCACHE_NAMESPACE=precompiled ${CMAKE_CXX_COMPILER_LAUNCHER})
+else()
+  set(kommander_header_launcher ${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
 
 find_program(KOMMANDER_MOLD mold)

@@ -22,7 +22,7 @@ kommander_example(hello guide/1_hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
 add_library(kommander_kv STATIC kv/database.cpp kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
-target_link_libraries(kommander_kv PRIVATE kommander_flags PUBLIC kommander::kommander ${kommander_rocksdb})
+target_link_libraries(kommander_kv PRIVATE kommander_flags PUBLIC kommander::kommander RocksDB::rocksdb-shared)
 kommander_compile_as(kommander_kv actor)
 kommander_compile_together(kommander_kv)
 kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
@@ -37,14 +37,3 @@ kommander_compile_as(kommander_server_options cold)
 kommander_compile_together(kommander_server_options)
 kommander_example(kommander-server server/main.cpp server/ledger.cpp server/log_file.cpp server/service.cpp
                   LINK kommander_allocator kommander_kv kommander_server_options spdlog::spdlog xxHash::xxhash ${CMAKE_DL_LIBS})
-# The loader would read the large symbol tables of a shared RocksDB into memory, also for a segment log.
-if(KOMMANDER_SERVER_STATIC_ROCKSDB AND TARGET RocksDB::rocksdb AND NOT BUILD_SHARED_LIBS)
-  set_property(TARGET kommander-server PROPERTY KOMMANDER_STATIC_ROCKSDB ON)
-endif()
-# Unused functions and the table of relocations would take memory. mold 1.10 packs this table in a way that glibc refuses.
-include(CheckLinkerFlag)
-set(compact_link -fuse-ld=bfd LINKER:--gc-sections,-z,pack-relative-relocs)
-check_linker_flag(CXX "${compact_link};LINKER:--fatal-warnings" kommander_links_compactly)
-if(kommander_links_compactly)
-  target_link_options(kommander-server PRIVATE "$<$<CONFIG:Release>:${compact_link}>")
-endif()

@@ -1,20 +1,13 @@
 #include "net/log.hpp"
 
-#include <mutex>
 #include <utility>
 
-#include "actors/common/library_logger.hpp"
+#include "actors/common/log.hpp"
 
 namespace kommander::net {
 
 std::shared_ptr<spdlog::logger> network_log() {
-  static std::mutex creation;
-  std::lock_guard guard{creation};
-  if (auto known = spdlog::get("kommander.net"))
-    return known;
-  auto made = make_library_logger("kommander.net");
-  spdlog::register_logger(made);
-  return made;
+  return component_logger("net");
 }
 
 std::int64_t log_limiter::admit() {

@@ -4,8 +4,8 @@
 #include <thread>
 #include <utility>
 
-#include "actors/common/log.hpp"
 #include "actors/caf/caf_generation.hpp"
+#include "actors/common/log.hpp"
 
 namespace kommander::cafx {
 
@@ -76,8 +76,8 @@ void log_thrown(const std::exception_ptr& exception) {
   component_logger("actors")->error("a state machine has thrown: {}", text_of(exception));
 }
 
-bool forget_request(caf::scheduled_actor& self, caf::message_id id) {
-  return open_requests(self).erase(id.response_id()) > 0;
+bool has_ended(const caf::strong_actor_ptr& actor) {
+  return actor->get()->getf(caf::abstract_actor::is_terminated_flag);
 }
 
 void fail_open_requests(caf::scheduled_actor& self) {

@@ -20,6 +20,10 @@ caf::error exception_error(std::string text);
 /// Returns the text of an error of the category `kommander::status`.
 std::string status_text(std::uint8_t code, const caf::message& reason);
 
+/// Makes `self` give the answer to its request `id` to `answered`. `limit` 0: no timeout.
+void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
+                  std::chrono::milliseconds limit);
+
 /// Gives an answer or an error to `answered`.
 void pass_answer(const answer_handler& answered, message_content& content);
 

@@ -4,43 +4,12 @@
 #include <caf/detail/pretty_type_name.hpp>
 
 #include "actors/caf/caf_generation.hpp"
-#include "kommander/detail/busy_actor.hpp"
 
 namespace kommander::cafx {
 
 namespace {
 
 constexpr auto error_category = caf::atom("kommander");
-
-/// Numbers of urgent and other messages that CAF takes from a mailbox in turns.
-constexpr std::size_t urgent_quantum = 6;
-constexpr std::size_t normal_quantum = 3;
-
-/// Takes the next message in CAF's order. `position` counts within a round of both quanta. Null: none waits.
-caf::mailbox_element_ptr take_next(caf::scheduled_actor& self, std::size_t& position) {
-  auto& queues = self.mailbox().queue().queues();
-  auto& urgent = std::get<caf::scheduled_actor::urgent_queue_index>(queues);
-  auto& normal = std::get<caf::scheduled_actor::normal_queue_index>(queues);
-  if (position == 0 || position == urgent_quantum + normal_quantum || normal.empty()) {
-    self.mailbox().fetch_more();
-    position = 0;
-  }
-  if (urgent.empty())
-    position = std::max(position, urgent_quantum);
-  return position++ < urgent_quantum ? urgent.take_front() : normal.take_front();
-}
-
-/// Ends an actor after an exception in a handler, as CAF does.
-void quit_after_exception(caf::scheduled_actor& self) {
-  struct access : caf::scheduled_actor {
-    using scheduled_actor::exception_handler_;
-  };
-  auto thrown = std::current_exception();
-  auto reason = (self.*&access::exception_handler_)(&self, thrown);
-  if (const auto* current = self.current_mailbox_element(); current != nullptr && current->mid.is_request())
-    self.make_response_promise().deliver(reason);
-  self.quit(std::move(reason));
-}
 
 /// Accepts every answer.
 class any_answer : public caf::detail::behavior_impl {
@@ -215,50 +184,6 @@ caf::match_case::result handler_table::invoke(caf::detail::invoke_result_visitor
   return found != handlers_.end() ? found->second->invoke(answer, content) : caf::match_case::no_match;
 }
 
-// -- busy actors ------------------------------------------------------------------------------------------------------
-
-std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor& self, execution_context* context,
-                                                            std::size_t messages_max) {
-  if (!self.getf(caf::abstract_actor::is_initialized_flag) || !self.has_behavior())
-    return std::nullopt;
-  self.context(context);
-  std::size_t position = 0;
-  for (std::size_t handled = 0; handled < messages_max; ++handled) {
-    auto next = take_next(self, position);
-    if (!next) { // after `try_block`, another thread may run the actor
-      if (self.mailbox().try_block())
-        return caf::resumable::awaiting_message;
-      if (!self.mailbox().queue().empty()) // a message of a stream
-        return std::nullopt;
-      continue;
-    }
-    runs_ = true;
-    time_ = {};
-    if (!take_directly(self, next))
-      self.reactivate(*next);
-    runs_ = false;
-    if (!self.has_behavior())
-      return self.finalize() ? std::optional{caf::resumable::done} : std::nullopt;
-  }
-  return self.mailbox().try_block() ? caf::resumable::awaiting_message : caf::resumable::resume_later;
-}
-
-bool busy_loop::take_directly(caf::scheduled_actor& self, caf::mailbox_element_ptr& next) {
-  if (!next->stages.empty())
-    return false;
-  auto& content = next->content();
-  if (content.size() != 1 || (content.shared() && !next->mid.is_response())) // an answer is only read
-    return false;
-  next_message message{next, content.type(0).second, const_cast<void*>(content.get(0))};
-  self.current_mailbox_element(next.get());
-  try {
-    return take_frequent(message);
-  } catch (...) {
-    quit_after_exception(self);
-    return true;
-  }
-}
-
 // -- the vocabulary ---------------------------------------------------------------------------------------------------
 
 void refuse_unexpected_messages(caf::scheduled_actor& self) {
@@ -276,13 +201,10 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(std::move(sender), id, std::move(content), context);
 }
 
-caf::behavior answer_behavior(answer_handler answered) {
-  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
-}
-
 void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
                   std::chrono::milliseconds limit) {
-  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)));
+  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+  self.add_multiplexed_response_handler(id.response_id(), std::move(handler));
   if (limit.count() > 0)
     self.request_response_timeout(timeout(limit), id);
 }

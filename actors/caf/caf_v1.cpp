@@ -9,7 +9,6 @@
 #include <caf/telemetry/metric_registry.hpp>
 
 #include "actors/caf/caf_generation.hpp"
-#include "kommander/detail/busy_actor.hpp"
 
 namespace kommander::cafx {
 
@@ -70,10 +69,6 @@ bool add_local_type(caf::type_id_t id, caf::detail::meta_object type) {
   return true;
 }
 
-std::optional<caf::resumable::resume_result> busy_loop::run(caf::scheduled_actor&, execution_context*, std::size_t) {
-  return std::nullopt;
-}
-
 void refuse_unexpected_messages(caf::scheduled_actor& self) {
   self.set_default_handler([](caf::scheduled_actor* me, caf::message& content) -> caf::skippable_result {
     return refuse_message(*me, content);
@@ -97,13 +92,10 @@ void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender
   receiver->enqueue(caf::make_mailbox_element(std::move(sender), id, std::move(content)), context);
 }
 
-caf::behavior answer_behavior(answer_handler answered) {
-  return caf::behavior{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
-}
-
 void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
                   std::chrono::milliseconds limit) {
-  self.add_multiplexed_response_handler(id.response_id(), answer_behavior(std::move(answered)),
+  caf::behavior handler{caf::behavior::impl_ptr{caf::make_counted<any_answer>(std::move(answered))}};
+  self.add_multiplexed_response_handler(id.response_id(), std::move(handler),
                                         limit.count() > 0 ? self.request_response_timeout(limit, id)
                                                           : caf::disposable{});
 }

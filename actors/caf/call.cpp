@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "actors/caf/caf_generation.hpp"
 #include "actors/common/times.hpp"
-#include "kommander/detail/turn.hpp"
 
 namespace kommander::detail {
 
@@ -31,7 +31,7 @@ void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& recei
   auto id = self.new_request_id(caf::message_priority::normal);
   cafx::await_answer(self, id, std::move(answered), limit);
   if (receiver)
-    cafx::enqueue(receiver, self.ctrl(), std::move(request), turn::context_for(self), id);
+    cafx::enqueue(receiver, self.ctrl(), std::move(request), self.context(), id);
   else
     cafx::enqueue(self.ctrl(), nullptr, caf::make_message(caf::make_error(caf::sec::request_receiver_down)),
                   self.context(), id.response_id());

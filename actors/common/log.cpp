@@ -1,17 +1,17 @@
 #include "actors/common/log.hpp"
 
 #include <cerrno>
+#include <condition_variable>
 #include <csignal>
+#include <deque>
 #include <mutex>
+#include <thread>
 #include <typeinfo>
 #include <utility>
 
-#include <spdlog/formatter.h>
-#include <spdlog/sinks/sink.h>
+#include <spdlog/details/log_msg_buffer.h>
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
-
-#include "actors/common/library_logger.hpp"
 
 #if FMT_VERSION / 10000 == 9
 template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
@@ -57,33 +57,90 @@ private:
   bool was_pending_ = false;
 };
 
-/// Forwards all lines to a sink of the application.
-class guarded_sink final : public spdlog::sinks::sink {
+void deliver(spdlog::logger& to, const spdlog::details::log_msg& line) {
+  broken_pipe_guard guard;
+  to.log(line.time, line.source, line.level, line.payload);
+}
+
+/// Lines of the threads that must not run the application's sinks, and the thread that delivers them.
+class deferred_lines {
 public:
-  explicit guarded_sink(spdlog::sink_ptr inner) : inner_{std::move(inner)} {}
-
-  void log(const spdlog::details::log_msg& line) override {
-    if (!inner_->should_log(line.level))
-      return;
-    broken_pipe_guard guard;
-    inner_->log(line);
+  /// Never destroyed, because the network's thread may log during the exit of the process.
+  static deferred_lines& instance() {
+    static auto* lines = new deferred_lines;
+    return *lines;
   }
 
-  void flush() override {
-    broken_pipe_guard guard;
-    inner_->flush();
+  void add(std::shared_ptr<spdlog::logger> to, const spdlog::details::log_msg& line) {
+    std::scoped_lock guard{mutex_};
+    if (is_closed_ || waiting_.size() == deferred_lines_max)
+      return void(++lost_);
+    if (!has_thread_) {
+      std::thread{[this] { deliver_all(); }}.detach();
+      has_thread_ = true;
+      std::atexit([] { instance().await(true); }); // before spdlog and the sinks are destroyed
+    }
+    waiting_.emplace_back(std::move(to), line);
+    changed_.notify_all();
   }
 
-  void set_pattern(const std::string& pattern) override {
-    inner_->set_pattern(pattern);
-  }
-
-  void set_formatter(std::unique_ptr<spdlog::formatter> formatter) override {
-    inner_->set_formatter(std::move(formatter));
+  /// Returns when the lines have reached their sinks, or a sink has blocked for a second. `closes`: no line follows.
+  void await(bool closes) {
+    std::unique_lock guard{mutex_};
+    is_closed_ = is_closed_ || closes;
+    if (!changed_.wait_for(guard, std::chrono::seconds{1}, [this] { return waiting_.empty(); }) && closes)
+      waiting_.erase(waiting_.begin() + 1, waiting_.end());
   }
 
 private:
-  spdlog::sink_ptr inner_;
+  void deliver_all() {
+    pthread_setname_np(pthread_self(), "kommander.log");
+    for (std::unique_lock guard{mutex_};; changed_.notify_all()) {
+      changed_.wait(guard, [this] { return !waiting_.empty(); });
+      auto [to, line] = waiting_.front();
+      auto lost = waiting_.size() == 1 ? std::exchange(lost_, 0) : 0;
+      guard.unlock();
+      deliver(*to, line);
+      if (lost > 0)
+        deliver(*to, {to->name(), spdlog::level::warn,
+                      std::to_string(lost) + " lines were lost, because a sink of the log is slow or blocked"});
+      guard.lock();
+      waiting_.pop_front();
+    }
+  }
+
+  std::mutex mutex_; ///< Guards the following fields.
+  std::condition_variable changed_;
+  std::deque<std::pair<std::shared_ptr<spdlog::logger>, spdlog::details::log_msg_buffer>> waiting_;
+  std::size_t lost_ = 0;
+  bool has_thread_ = false;
+  bool is_closed_ = false; ///< True during the exit of the process.
+};
+
+thread_local bool defers_lines = false;
+
+/// Passes each line to a registered logger, which has the level and the sinks.
+class front_logger final : public spdlog::logger {
+public:
+  explicit front_logger(std::shared_ptr<spdlog::logger> to) : spdlog::logger{to->name()}, to_{std::move(to)} {
+    set_level(spdlog::level::trace);
+  }
+
+private:
+  void sink_it_(const spdlog::details::log_msg& line) override {
+    if (to_->should_log(line.level))
+      defers_lines ? deferred_lines::instance().add(to_, line) : deliver(*to_, line);
+  }
+
+  void flush_() override {
+    if (defers_lines)
+      return;
+    deferred_lines::instance().await(false);
+    broken_pipe_guard guard;
+    to_->flush();
+  }
+
+  std::shared_ptr<spdlog::logger> to_;
 };
 
 /// True for the logger that spdlog creates by itself. It writes to standard output, which belongs to the application.
@@ -94,24 +151,22 @@ bool is_built_in(const spdlog::logger& logger) {
 
 } // namespace
 
-std::shared_ptr<spdlog::logger> make_library_logger(std::string name) {
-  auto made = spdlog::default_logger()->clone(std::move(name));
-  if (is_built_in(*spdlog::default_logger()))
-    made->sinks() = {std::make_shared<spdlog::sinks::stderr_color_sink_mt>()};
-  for (auto& sink : made->sinks())
-    sink = std::make_shared<guarded_sink>(std::move(sink));
-  return made;
-}
-
 std::shared_ptr<spdlog::logger> component_logger(std::string_view component) {
   auto name = std::string{name_prefix} + std::string{component};
   auto guard = std::scoped_lock{creation};
-  if (auto known = spdlog::get(name))
-    return known;
-  auto made = make_library_logger(name);
-  made->set_level(present_level);
-  spdlog::register_logger(made);
-  return made;
+  auto known = spdlog::get(name);
+  if (!known) {
+    known = spdlog::default_logger()->clone(name);
+    if (is_built_in(*spdlog::default_logger()))
+      known->sinks() = {std::make_shared<spdlog::sinks::stderr_color_sink_mt>()};
+    known->set_level(present_level);
+    spdlog::register_logger(known);
+  }
+  return std::make_shared<front_logger>(std::move(known));
+}
+
+void defer_log_lines_of_this_thread() noexcept {
+  defers_lines = true;
 }
 
 void set_log_level(const std::string& level) {

@@ -17,8 +17,16 @@ extern template void fmt::detail::vformat_to<char>(buffer<char>&, string_view, f
 
 namespace kommander {
 
-/// Returns the logger `kommander.<component>`. Store it for frequent lines, because the look-up takes a lock.
+/// Returns a logger that passes its lines to `kommander.<component>`. Store it for frequent lines, because the look-up takes
+/// a lock. Its lines never raise SIGPIPE: if no process reads the output, the line is lost.
 std::shared_ptr<spdlog::logger> component_logger(std::string_view component);
+
+/// Maximum number of deferred lines that wait. Further lines are lost, and one line gives their number.
+inline constexpr std::size_t deferred_lines_max = 4096;
+
+/// Keeps the application's sinks off the calling thread, because they may block. Its lines then reach them on the thread
+/// "kommander.log". A `flush` on another thread waits for these lines.
+void defer_log_lines_of_this_thread() noexcept;
 
 /// Sets the level of all present and future loggers of the library. `level`: see `raft_config::log_level`.
 void set_log_level(const std::string& level);

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "actors/caf/request_sender.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/times.hpp"
 #include "actors/coordinator/work_watch.hpp"
-#include "actors/caf/request_sender.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
 namespace kommander {

@@ -4,12 +4,12 @@
 
 #include <optional>
 
-#include "actors/coordinator/placement/balance_core.hpp"
-#include "actors/coordinator/split_merge/driver.hpp"
-#include "actors/peers/node_caller_actor.hpp"
-#include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
+#include "actors/coordinator/placement/balance_core.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/partition/partition_actor.hpp"
+#include "actors/peers/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "kommander/messages.hpp"
 

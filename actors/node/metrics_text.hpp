@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "actors/common/node_counters.hpp"
-#include "actors/wal_scheduler/wal_writer_actor.hpp"
 #include "actors/common/refused_connections.hpp"
+#include "actors/wal_scheduler/wal_writer_actor.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/transport.hpp"
 

@@ -22,9 +22,6 @@ inline constexpr const char* node_id_key = "node_id";
 inline constexpr const char* recoveries_key = "recoveries";
 std::string audit_key(std::uint32_t number);
 
-/// Returns a random number, never 0.
-std::uint64_t random_number();
-
 /// Returns the error for a stored value that this version cannot read.
 failure unreadable_value(const std::string& value);
 

@@ -2,7 +2,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/caf/http_port.hpp"
+#include "actors/common/descriptors.hpp"
 #include "actors/common/disk_space.hpp"
+#include "actors/common/entropy.hpp"
 #include "actors/common/log.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/times.hpp"
@@ -13,9 +16,7 @@
 #include "actors/node/raft_actor.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/wal_scheduler/disk_gauge.hpp"
-#include "actors/common/descriptors.hpp"
 #include "kommander/detail/formats.hpp"
-#include "actors/caf/http_port.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "kommander/raft.hpp"
 
@@ -183,7 +184,7 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
   node.first_members = nodes;
   if (nodes.size() == 1) {
     node.first_members.front().id = node.self.id;
-    auto cluster = random_number();
+    auto cluster = draw_entropy();
     if (auto written = write_cluster(log, cluster); !written)
       return written;
     node.identity->set_cluster(cluster);
@@ -358,7 +359,7 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
     if (!member.name.empty())
       parts.bootstrap.names.emplace(without_disk(member.id), member.name);
   node.links->set_names(parts.bootstrap.names);
-  node.seed = config.election_seed != 0 ? config.election_seed : random_number();
+  node.seed = config.election_seed != 0 ? config.election_seed : draw_entropy();
   auto self = own_info(config, parts.bootstrap);
   if (!self)
     return self.error();

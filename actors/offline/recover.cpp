@@ -16,6 +16,7 @@
 #include <spdlog/fmt/chrono.h>
 #include <spdlog/fmt/fmt.h>
 
+#include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/common/node_sets.hpp"
 #include "actors/coordinator/founding/founding_actor.hpp"
@@ -337,7 +338,7 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
 }
 
 result<done> carry_out(stopped_node& node, const recovery_request& request, recovery_report& report) {
-  auto cluster = random_number();
+  auto cluster = draw_entropy();
   report.cluster = cluster_text(cluster);
   auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   auto audit =

@@ -8,10 +8,11 @@
 #include <set>
 #include <utility>
 
-#include "actors/offline/backup_files.hpp"
-#include "actors/offline/backup_folder.hpp"
+#include "actors/common/entropy.hpp"
 #include "actors/common/log_metadata.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/offline/backup_files.hpp"
+#include "actors/offline/backup_folder.hpp"
 #include "actors/raft/configuration.hpp"
 #include "actors/replicated/map_command.hpp"
 #include "actors/replicated/restored_part.hpp"
@@ -185,7 +186,7 @@ result<backup_report> restore_all(const wal_factory& factory, const restore_requ
   founding.founder.id = *self;
   founding.founder.address = request.node.address;
   founding.founder.name = request.node.name;
-  founding.cluster = random_number();
+  founding.cluster = draw_entropy();
   auto& report = content->report;
   // A state machine may keep its data of the old cluster only if an exported state replaces them.
   auto replaces = [](const auto& each) { return each.state && (!each.partition || each.state_bytes > 0); };

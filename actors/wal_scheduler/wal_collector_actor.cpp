@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "kommander/detail/turn.hpp"
-
 namespace kommander {
 
 namespace {
@@ -11,9 +9,11 @@ namespace {
 /// Number of writes that leave even if the mailbox is not empty.
 constexpr std::size_t collected_writes_max = 256;
 
-class wal_collector_impl final : public detail::prompt_actor<wal_writer::base> {
+class wal_collector_impl final : public wal_writer::base {
 public:
-  wal_collector_impl(caf::actor_config& config, wal_writer writer) : prompt_actor{config}, writer_{std::move(writer)} {}
+  wal_collector_impl(caf::actor_config& config, wal_writer writer)
+    : wal_writer::base{config},
+      writer_{std::move(writer)} {}
 
   const char* name() const override {
     return "kommander.wal_collector";
@@ -41,15 +41,7 @@ public:
   }
 
 private:
-  bool take_frequent(cafx::next_message& next) override {
-    auto* request = next.notice<wal_write>();
-    if (request != nullptr)
-      collect(*request);
-    return request != nullptr;
-  }
-
   void collect(wal_write& request) {
-    round_.writes.reserve(last_size_);
     round_.writes.push_back(std::move(request));
     if (round_.writes.size() >= collected_writes_max || cafx::mailbox_is_empty(this))
       flush();
@@ -62,14 +54,12 @@ private:
   }
 
   void flush() {
-    last_size_ = round_.writes.size();
-    if (last_size_ > 0)
+    if (!round_.writes.empty())
       caf::anon_send(writer_, std::exchange(round_, {}));
   }
 
   wal_writer writer_;
   wal_writes round_;
-  std::size_t last_size_ = 0; ///< Of the last round. The next one is probably similar.
 };
 
 } // namespace

@@ -2,6 +2,8 @@
 ///
 /// A writer has its own thread, so it would wake at the first write of a round and sync a few partitions at a time. The
 /// collector runs like a link, after the partitions that were ready before it. It needs no timer.
+///
+/// It exists only for speed: without it, 64 busy partitions commit 17 % less (tests/bench/mechanisms.md).
 #pragma once
 
 #include "actors/wal_scheduler/wal_writer_actor.hpp"

@@ -3,6 +3,7 @@
 #include <deque>
 #include <variant>
 
+#include "actors/common/log.hpp"
 #include "actors/wal_scheduler/disk_gauge.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
 
@@ -14,10 +15,11 @@ constexpr std::chrono::milliseconds closed_log_pause{250};
 
 class wal_reader_impl final : public wal_reader::base {
 public:
-  wal_reader_impl(caf::actor_config& config, std::shared_ptr<wal> log, wal_reader_options options)
+  wal_reader_impl(caf::actor_config& config, std::shared_ptr<wal> log, wal_settings options)
     : wal_reader::base{config},
       log_{std::move(log)},
-      slow_{"wal", "a read from the log", options.slow_read_log} {}
+      is_detached_{options.detached_wal_actors},
+      slow_{"wal", "a read from the log", options.slow_wal_log} {}
 
   const char* name() const override {
     return "kommander.wal_reader";
@@ -26,6 +28,8 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
+    if (is_detached_)
+      defer_log_lines_of_this_thread();
     return {
       [this](const wal_read& x) { add(x); },
       [this](const wal_recover& x) { add(x); },
@@ -80,14 +84,15 @@ private:
   }
 
   std::shared_ptr<wal> log_;
+  bool is_detached_;
   slow_operation_log slow_;
   std::deque<any_read> waiting_; ///< Empty unless the log is closed.
 };
 
 } // namespace
 
-wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, wal_reader_options options) {
-  if (options.detached)
+wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, wal_settings options) {
+  if (options.detached_wal_actors)
     return system.spawn<wal_reader_impl, caf::detached>(std::move(log), options);
   return system.spawn<wal_reader_impl>(std::move(log), options);
 }

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kommander/config.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/types.hpp"
@@ -67,15 +68,8 @@ using wal_reader = cafx::typed<void(wal_read), void(wal_recover), void(wal_measu
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
-struct wal_reader_options {
-  /// True if the actor gets its own thread. Otherwise it blocks a thread of CAF's scheduler, which is only for tests.
-  bool detached = true;
-  /// Duration after which a read is logged as slow.
-  std::chrono::milliseconds slow_read_log{25};
-};
-
 /// Starts a reader. It answers requests in order, and ends with an exit message.
-wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, wal_reader_options options = {});
+wal_reader spawn_wal_reader(caf::actor_system& system, std::shared_ptr<wal> log, wal_settings options = {});
 
 } // namespace kommander
 

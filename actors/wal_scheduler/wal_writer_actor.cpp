@@ -4,18 +4,13 @@
 #include <deque>
 #include <map>
 #include <span>
-#include <thread>
 #include <variant>
 #include <vector>
 
 #include "actors/common/log.hpp"
 #include "actors/common/ring_queue.hpp"
-#include "actors/common/times.hpp"
 #include "actors/wal_scheduler/disk_gauge.hpp"
-#include "actors/wal_scheduler/group_gatherer.hpp"
-#include "actors/wal_scheduler/poll_budget.hpp"
 #include "actors/wal_scheduler/slow_operation_log.hpp"
-#include "kommander/detail/turn.hpp"
 
 namespace kommander {
 
@@ -38,17 +33,13 @@ struct held_group {
 /// Pause before the writer repeats an operation that has found no space.
 constexpr std::chrono::milliseconds space_pause{250};
 
-time_point steady_now() {
-  return local_time(std::chrono::steady_clock::now());
-}
-
-class wal_writer_impl final : public cafx::busy_actor<wal_writer::base> {
+class wal_writer_impl final : public wal_writer::base {
 public:
   wal_writer_impl(caf::actor_config& config, std::shared_ptr<wal> log, wal_writer_options options)
-    : busy_actor{config},
+    : wal_writer::base{config},
       log_{std::move(log)},
       options_{std::move(options)},
-      slow_{"wal", "a write to the log", options_.slow_write_log} {}
+      slow_{"wal", "a write to the log", options_.slow_wal_log} {}
 
   const char* name() const override {
     return "kommander.wal_writer";
@@ -57,6 +48,8 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     cafx::clean_up_before_monitors(this); // the node may open the log again at once
+    if (options_.detached_wal_actors)
+      defer_log_lines_of_this_thread();
     return {
       [this](wal_write& request) {
         gather({&request, 1});
@@ -65,7 +58,7 @@ public:
       [this](wal_compact& request) { run_in_order(std::move(request)); },
       [this](wal_drop& request) { run_in_order(std::move(request)); },
       [this](wal_set_metadata& request) { run_in_order(std::move(request)); },
-      [this](wal_flush request) { request.repeats ? repeat() : flush_and_poll(); },
+      [this](wal_flush request) { request.repeats ? repeat() : flush(); },
     };
   }
 
@@ -79,37 +72,25 @@ public:
 private:
   using operation = std::variant<wal_write, wal_compact, wal_drop, wal_set_metadata>;
 
-  bool take_frequent(cafx::next_message& next) override {
-    auto* request = next.notice<wal_writes>();
-    if (request != nullptr)
-      gather(request->writes);
-    return request != nullptr;
-  }
-
-  /// Writes that arrive during a group write wait in the mailbox. All of them go into the next group. The mailbox does
-  /// become empty, because each partition limits its unanswered writes.
+  /// Writes that arrive during a group write wait in the mailbox, before the next `wal_flush`. So they form one group.
   void gather(std::span<wal_write> requests) {
     for (auto& request : requests)
       if (lacks_space_)
         later_.emplace_back(std::move(request));
       else
         run(request);
-    if (waiting_.size() < options_.group_partitions_max && options_.linger > std::chrono::milliseconds{0}) {
+    if (waiting_.size() < options_.wal_group_partitions_max
+        && options_.wal_group_linger > std::chrono::milliseconds{0}) {
       if (!std::exchange(lingers_, true))
-        delayed_send(this, options_.linger, wal_flush{});
-    } else if (!flush_sent_ && cafx::mailbox_is_empty(this) && !yield_brings_message()) {
-      flush_and_poll();
+        delayed_send(this, options_.wal_group_linger, wal_flush{});
+    } else {
+      ask_for_flush();
     }
   }
 
-  /// Lets other threads add writes to the group. True if a message has come. Its handler then writes the group.
-  bool yield_brings_message() {
-    auto begun = steady_now();
-    if (!options_.detached || !gatherer_.yields(waiting_.size(), begun))
-      return false;
-    std::this_thread::yield();
-    gatherer_.yielded(begun, steady_now());
-    return !cafx::mailbox_is_empty(this);
+  void ask_for_flush() {
+    if (!std::exchange(flush_sent_, true))
+      send(this, wal_flush{});
   }
 
   void run_in_order(operation next) {
@@ -214,30 +195,15 @@ private:
       return;
     std::vector<partition_write> group;
     std::vector<group_answer> answers;
-    group.reserve(std::min(waiting_.size(), options_.group_partitions_max));
+    group.reserve(std::min<std::size_t>(waiting_.size(), options_.wal_group_partitions_max));
     answers.reserve(group.capacity());
     auto weight = take_group(group, answers);
-    gatherer_.wrote(group.size());
     if (!group.empty())
       write(std::move(group), std::move(answers));
     if (options_.gauge)
       options_.gauge->wrote(weight);
-    if (!waiting_.empty()) {
-      flush_sent_ = true;
-      send(this, wal_flush{});
-    }
-  }
-
-  /// Writes a group, and waits for the next message for a short time without sleeping. Other threads get the processor first.
-  void flush_and_poll() {
-    flush();
-    auto begun = steady_now();
-    auto end = polls_.end_of_poll(begun);
-    if (!options_.detached || end == begun || !cafx::mailbox_is_empty(this))
-      return;
-    while (cafx::mailbox_is_empty(this) && steady_now() < end)
-      std::this_thread::yield();
-    polls_.polled(begun, steady_now());
+    if (!waiting_.empty())
+      ask_for_flush();
   }
 
   /// Moves writes from the queue into the group until it is full. `answers` ascend by partition. Returns about their weight.
@@ -248,7 +214,7 @@ private:
       auto partition = next.work.partition;
       auto answer = std::ranges::lower_bound(answers, partition, {}, &group_answer::partition);
       auto is_new = answer == answers.end() || answer->partition != partition;
-      if (is_new && answers.size() >= std::max<std::size_t>(options_.group_partitions_max, 1))
+      if (is_new && answers.size() >= std::max<std::size_t>(options_.wal_group_partitions_max, 1))
         break;
       for (const auto& written : next.work.entries)
         sum += written.weight();
@@ -269,10 +235,6 @@ private:
     if (must_wait(written))
       return held_.push_back({std::move(group), std::move(answers)});
     if (written.ok()) {
-      // An idle writer acknowledges the entries on its own thread. For a few writes, that is also faster than a wake-up.
-      std::optional<detail::turn> woken;
-      if (options_.detached && (!gatherer_.is_crowded() || (waiting_.empty() && cafx::mailbox_is_empty(this))))
-        woken.emplace(system());
       for (const auto& to : answers)
         caf::anon_send(to.client, wal_written{to.partition, to.last, {}});
       return;
@@ -322,8 +284,6 @@ private:
   std::shared_ptr<wal> log_;
   wal_writer_options options_;
   slow_operation_log slow_;
-  poll_budget polls_{options_.poll_time};
-  group_gatherer gatherer_{options_.group_partitions_max};
   std::vector<held_group> held_;  ///< The oldest writes, if they have found no space.
   ring_queue<wal_write> waiting_; ///< Writes for the next groups.
   std::deque<operation> later_;   ///< Operations behind those writes. Empty unless the writer lacks space.
@@ -336,7 +296,7 @@ private:
 } // namespace
 
 wal_writer spawn_wal_writer(caf::actor_system& system, std::shared_ptr<wal> log, wal_writer_options options) {
-  if (options.detached)
+  if (options.detached_wal_actors)
     return system.spawn<wal_writer_impl, caf::detached>(std::move(log), std::move(options));
   return system.spawn<wal_writer_impl>(std::move(log), std::move(options));
 }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/common/node_counters.hpp"
+#include "kommander/config.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
@@ -113,21 +114,11 @@ struct wal_writer_counters {
   time_histogram times;                        ///< Durations of the writes.
 };
 
-struct wal_writer_options {
-  /// True if the actor gets its own thread. Otherwise it blocks a thread of CAF's scheduler, which is only for tests.
-  bool detached = true;
-  /// Maximum number of partitions in one group write, at least 1.
-  std::size_t group_partitions_max = 64;
+struct wal_writer_options : wal_settings {
   /// Maximum weight of the entries in one group write. A larger single write goes alone.
   std::size_t group_bytes_max = std::size_t{8} << 20;
-  /// Time for which a group that is not full waits for more writes.
-  std::chrono::milliseconds linger{0};
-  /// Maximum time for which a detached writer polls for the next write before it sleeps. 0: it sleeps at once.
-  std::chrono::microseconds poll_time{0};
-  /// Duration after which a group write is logged as slow.
-  std::chrono::milliseconds slow_write_log{25};
   /// May be null.
-  std::shared_ptr<wal_writer_counters> counters;
+  std::shared_ptr<wal_writer_counters> counters = {};
   /// Learns the size of each write. May be null.
   std::shared_ptr<disk_gauge> gauge = {};
 };

@@ -1,4 +1,4 @@
-/// kommander-server: a node from the command line. README.md lists its signals.
+/// kommander-server: a node from the command line. handbook/signals.md lists its signals.
 #include "../kv/machine.hpp"
 #include "ledger.hpp"
 #include "log_file.hpp"

@@ -344,7 +344,7 @@ struct node_settings {
 struct get_metrics {};
 
 struct node_metrics {
-  std::string text; ///< In the text format of Prometheus. The reference in README.md#metrics explains each of them.
+  std::string text; ///< In the text format of Prometheus. include/reference/metrics.md explains each of them.
 };
 
 // -- events -------------------------------------------------------------------------------------------------------

@@ -5,8 +5,8 @@
 #include <map>
 #include <vector>
 
-#include "kommander/call.hpp"
 #include "actors/caf/copy_messages.hpp"
+#include "kommander/call.hpp"
 #include "net/http/problem.hpp"
 
 namespace kommander::net {

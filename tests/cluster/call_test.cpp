@@ -7,8 +7,8 @@
 #include <caf/io/all.hpp>
 
 #include "kommander/kommander.hpp"
-#include "tests/unit/net/raw_socket.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/unit/net/raw_socket.hpp"
 
 using namespace kommander;
 

@@ -6,9 +6,9 @@
 #include "net/middleman/packet_filter.hpp"
 #include "net/middleman/system_module.hpp"
 #include "tests/fuzz/mutation.hpp"
+#include "tests/support/allocation.hpp"
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
-#include "tests/support/allocation.hpp"
 
 #include <caf/test/unit_test.hpp>
 

@@ -5,9 +5,9 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/support/linearizability/checker.hpp"
 #include "tests/process/harness/registers.hpp"
 #include "tests/process/harness/test.hpp"
+#include "tests/support/linearizability/checker.hpp"
 
 using namespace process_test;
 namespace lin = kommander::linearizability;

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "kommander/entry.hpp"
-#include "tests/support/linearizability/history.hpp"
 #include "tests/sim/random.hpp"
+#include "tests/support/linearizability/history.hpp"
 
 namespace kommander::sim {
 

@@ -3,8 +3,8 @@
 #include <thread>
 #include <utility>
 
-#include "actors/common/log.hpp"
 #include "actors/common/descriptors.hpp"
+#include "actors/common/log.hpp"
 #include "wal/directory.hpp"
 
 namespace kommander {

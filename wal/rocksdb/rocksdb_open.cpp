@@ -7,8 +7,8 @@
 #include <algorithm>
 #include <cstdarg>
 
-#include "actors/common/log.hpp"
 #include "actors/common/descriptors.hpp"
+#include "actors/common/log.hpp"
 #include "wal/directory.hpp"
 #include "wal/rocksdb/flush_rate_limiter.hpp"
 #include "wal/rocksdb/rocksdb_files.hpp"

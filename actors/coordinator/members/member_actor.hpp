@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "actors/coordinator/members/join_tracker.hpp"
-#include "actors/peers/node_caller_actor.hpp"
 #include "actors/coordinator/members/own_membership.hpp"
 #include "actors/partition/partition_actor.hpp"
+#include "actors/peers/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
 

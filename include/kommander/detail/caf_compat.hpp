@@ -54,21 +54,14 @@ void clean_up_before_monitors(caf::scheduled_actor* self);
 void enqueue(const caf::strong_actor_ptr& receiver, caf::strong_actor_ptr sender, caf::message content,
              execution_context* context, caf::message_id id = caf::make_message_id());
 
+/// True if `actor` has ended, or is a handle of a lost connection. `actor` is not null.
+bool has_ended(const caf::strong_actor_ptr& actor);
+
 /// Takes the answer to a request, or null and the error.
 using answer_handler = std::function<void(message_content* answer, const caf::error& why)>;
 
-/// Returns a behavior that gives every answer to `answered`.
-caf::behavior answer_behavior(answer_handler answered);
-
-/// Removes the handler of the request `id` of `self`. False: the request is not open.
-bool forget_request(caf::scheduled_actor& self, caf::message_id id);
-
 /// Gives an error to the handlers of all requests that `self` has sent and that have no answer yet. `quit` would drop them.
 void fail_open_requests(caf::scheduled_actor& self);
-
-/// Makes `self` give the answer to its request `id` to `answered`. `limit` 0: no timeout.
-void await_answer(caf::scheduled_actor& self, caf::message_id id, answer_handler answered,
-                  std::chrono::milliseconds limit);
 
 // -- errors ---------------------------------------------------------------------------------------------------------
 

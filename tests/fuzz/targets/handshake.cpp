@@ -7,7 +7,7 @@
 #include "net/security/secret_channel.hpp"
 #include "net/security/tls_factory.hpp"
 #include "tests/fuzz/targets/check.hpp"
-#include "tests/unit/net/certificates.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;

@@ -6,8 +6,8 @@
 #include <mutex>
 #include <thread>
 
-#include "tests/support/linearizability/history.hpp"
 #include "tests/process/harness/cluster.hpp"
+#include "tests/support/linearizability/history.hpp"
 
 namespace process_test {
 

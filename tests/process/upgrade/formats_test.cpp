@@ -29,8 +29,8 @@
 #include "actors/swim/swim_message.hpp"
 #include "net/codec/frame.hpp"
 #include "net/codec/message_codec.hpp"
-#include "tests/unit/net/messages.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/unit/net/messages.hpp"
 
 using namespace kommander;
 

@@ -22,9 +22,9 @@ constexpr int cannot_run = 1;
 void start_golden_cluster(cluster& servers) {
   for (std::size_t i = 0; i < servers.size(); ++i) {
     std::filesystem::create_directories(servers.wal_path(i));
-    auto unpacked =
-      run_program(servers.scratch(), {"/bin/tar", "-xf", KOMMANDER_SOURCE_DIR "/tests/process/upgrade/golden/cluster-1.tar.xz",
-                                      "-C", servers.wal_path(i), "--strip-components=1", cluster::name_of(i)});
+    auto unpacked = run_program(
+      servers.scratch(), {"/bin/tar", "-xf", KOMMANDER_SOURCE_DIR "/tests/process/upgrade/golden/cluster-1.tar.xz",
+                          "-C", servers.wal_path(i), "--strip-components=1", cluster::name_of(i)});
     CAF_CHECK_EQUAL(unpacked.output, "");
   }
   servers.start_all();

@@ -10,6 +10,6 @@ if(KOMMANDER_CCACHE) # for the application that the suite compiles
   set_tests_properties(install PROPERTIES ENVIRONMENT "CMAKE_CXX_COMPILER_LAUNCHER=${KOMMANDER_CCACHE}")
 endif()
 if(CMAKE_CXX_COMPILER_LAUNCHER MATCHES CCACHE_BASEDIR AND NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
-  list(JOIN CMAKE_CXX_COMPILER_LAUNCHER "' '" launcher)
+  list(JOIN kommander_header_launcher "' '" launcher)
   target_compile_definitions(test-install PRIVATE CXX_LAUNCHER="'${launcher}'")
 endif()

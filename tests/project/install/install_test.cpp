@@ -104,8 +104,8 @@ CAF_TEST(a precompiled header follows a changed comment and is found again in th
     fs::remove(there.path("run/all.hxx.gch")); // as in another checkout
     there.run("CCACHE_DIR=cache " CXX_LAUNCHER " '" CXX_COMPILER
               "' -I. -x c++-header -include all.hxx -MD -MF all.d -o all.hxx.gch -c all.cxx");
-    there.run("'" CXX_COMPILER "' -I. -include all.hxx -c user.cpp && md5sum all.hxx.gch >all.hxx.gch.sum");
-    return read_file(there.path("run/all.hxx.gch.sum"));
+    there.run("'" CXX_COMPILER "' -I. -include all.hxx -c user.cpp");
+    return there.run("md5sum all.hxx.gch");
   };
   auto first = checksum_with("first");
   CAF_CHECK_NOT_EQUAL(checksum_with("second"), first);

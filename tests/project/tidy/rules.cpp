@@ -327,14 +327,14 @@ complaints check_caf_spellings(const source_tree& tree) {
 }
 
 complaints check_caf_internals(const source_tree& tree) {
-  static const std::regex exempt{R"(^(actors/caf|include/kommander/detail/caf|net/middleman|tests)/)"};
+  static const std::regex exempt{R"(^(actors/caf|net/middleman|tests)/|^include/kommander/detail/caf)"};
   complaints out;
   for (const auto& [path, text] : tree) {
     if (!is_cpp(path) || std::regex_search(path, exempt))
       continue;
     for (const auto* word : {"caf::detail", "<caf/detail/", "caf::io::network", "caf::io::basp", "caf::io::scribe",
-                             "->enqueue(", "mailbox()", "mailbox_element", "new_request_id", "caf::resumable",
-                             "getf(", "abstract_actor", "execution_context"})
+                             "->enqueue(", "mailbox()", "mailbox_element", "new_request_id", "caf::resumable", "getf(",
+                             "abstract_actor", "execution_context"})
       if (text.find(word) != std::string::npos)
         out.push_back(path + " uses " + word + ", which is private to CAF; see actors/caf/internals.md");
   }

@@ -29,4 +29,14 @@ struct function_extent {
 /// All functions (and test cases) of a file; lambdas count to the function around them.
 std::vector<function_extent> functions_of(const std::string& text);
 
+struct class_extent {
+  std::string name;
+  std::size_t line = 0; ///< Line of its opening brace, from 1.
+  std::size_t fields = 0;
+  bool has_state = false; ///< True for a `class`. False for a `struct`, which is a record of values.
+};
+
+/// All classes and structs of a file, with the number of their own fields.
+std::vector<class_extent> classes_of(const std::string& text);
+
 } // namespace tidy

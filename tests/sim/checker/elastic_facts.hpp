@@ -23,10 +23,10 @@
 #include <vector>
 
 #include "actors/replicated/replicated_state.hpp"
-#include "tests/unit/replicated/map_checker.hpp"
 #include "tests/sim/checker/owner_facts.hpp"
 #include "tests/sim/dose.hpp"
 #include "tests/sim/elastic/machine.hpp"
+#include "tests/unit/replicated/map_checker.hpp"
 
 namespace kommander::sim {
 

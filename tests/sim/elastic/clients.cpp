@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "tests/support/linearizability/checker.hpp"
 #include "tests/sim/checker/violation.hpp"
+#include "tests/support/linearizability/checker.hpp"
 
 namespace kommander::sim {
 

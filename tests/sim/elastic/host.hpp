@@ -9,10 +9,10 @@
 #include <optional>
 #include <vector>
 
-#include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/coordinator/members/own_membership.hpp"
-#include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
+#include "actors/coordinator/split_merge/driver.hpp"
 #include "actors/node/hosting_core.hpp"
 #include "actors/peers/call_table.hpp"
 #include "actors/peers/remote_leaders.hpp"

@@ -16,7 +16,7 @@
 #include <spdlog/spdlog.h>
 
 #include "actors/common/descriptors.hpp"
-#include "actors/common/library_logger.hpp"
+#include "actors/common/log.hpp"
 
 using namespace kommander;
 
@@ -75,7 +75,7 @@ CAF_TEST(a log line without a reader is lost and raises no signal) {
   auto before = spdlog::default_logger();
   auto sink = std::make_shared<broken_sink>();
   spdlog::set_default_logger(std::make_shared<spdlog::logger>("broken", sink));
-  auto log = make_library_logger("kommander.process_test");
+  auto log = component_logger("broken");
   log->error("one");
   log->flush();
   log->error("two");
@@ -94,7 +94,7 @@ CAF_TEST(log lines go to standard error unless the application has a logger) {
   CAF_REQUIRE_EQUAL(pipe2(ends, O_NONBLOCK), 0);
   auto before = dup(STDERR_FILENO);
   dup2(ends[1], STDERR_FILENO);
-  make_library_logger("kommander.process_test")->error("one");
+  component_logger("usual")->error("one");
   dup2(before, STDERR_FILENO);
   char first = 0;
   CAF_CHECK_EQUAL(read(ends[0], &first, 1), 1);

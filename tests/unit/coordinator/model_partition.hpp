@@ -12,8 +12,8 @@
 #include "actors/peers/node_request.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "actors/replicated/ownership.hpp"
-#include "tests/unit/replicated/map_checker.hpp"
 #include "tests/sim/random.hpp"
+#include "tests/unit/replicated/map_checker.hpp"
 
 namespace kommander::test {
 

@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/members/roster_manager.hpp"
+#include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/replicated/map_state.hpp"
-#include "tests/unit/replicated/map_checker.hpp"
 #include "tests/sim/random.hpp"
+#include "tests/unit/replicated/map_checker.hpp"
 
 namespace kommander::test {
 

@@ -9,8 +9,8 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "tests/unit/node/wrapped_wal.hpp"
 #include "tests/support/temporary_directory.hpp"
+#include "tests/unit/node/wrapped_wal.hpp"
 
 #include <filesystem>
 #include <fstream>

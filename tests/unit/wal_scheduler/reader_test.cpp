@@ -12,8 +12,8 @@ namespace {
 class reader_fixture : public fixture {
 public:
   reader_fixture() {
-    wal_reader_options options;
-    options.detached = false;
+    wal_settings options;
+    options.detached_wal_actors = false;
     reader_ = spawn_wal_reader(system(), shared_log(), options);
     client_ = system().spawn([received = received_]() -> client::behavior_type {
       return {[received](const wal_read_done& x) { received->reads.push_back(x); },

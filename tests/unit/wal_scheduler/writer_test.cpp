@@ -28,7 +28,7 @@ public:
         received->push_back({x.partition.value(), x.sequence.value(), x.failure});
       }};
     });
-    options.detached = false;
+    options.detached_wal_actors = false;
     options.counters = std::make_shared<wal_writer_counters>();
   }
 
@@ -250,7 +250,7 @@ CAF_TEST(waiting writes are written together with one sync) {
 }
 
 CAF_TEST(other writes join the group of a writer that lingers) {
-  options.linger = std::chrono::milliseconds{5};
+  options.wal_group_linger = std::chrono::milliseconds{5};
   start();
   send(1);
   run();
@@ -268,8 +268,8 @@ CAF_TEST(other writes join the group of a writer that lingers) {
 }
 
 CAF_TEST(a full group does not linger) {
-  options.linger = std::chrono::milliseconds{5};
-  options.group_partitions_max = 2;
+  options.wal_group_linger = std::chrono::milliseconds{5};
+  options.wal_group_partitions_max = 2;
   start();
   for (std::uint64_t p : {1, 2, 3})
     send(p);
@@ -311,7 +311,7 @@ CAF_TEST(a single write does not wait) {
 }
 
 CAF_TEST(a group respects its limit of partitions) {
-  options.group_partitions_max = 2;
+  options.wal_group_partitions_max = 2;
   for (std::uint64_t p : {1, 2, 1, 3, 1, 4, 3})
     send(p);
   run();
@@ -320,7 +320,7 @@ CAF_TEST(a group respects its limit of partitions) {
 }
 
 CAF_TEST(a limit of 0 partitions counts as 1) {
-  options.group_partitions_max = 0;
+  options.wal_group_partitions_max = 0;
   send(1);
   send(2);
   run();
@@ -338,7 +338,7 @@ CAF_TEST(a group respects its size limit and a larger write goes alone) {
 }
 
 CAF_TEST(all answered writes are in the log in order) {
-  options.group_partitions_max = 3;
+  options.wal_group_partitions_max = 3;
   options.group_bytes_max = 400;
   for (int round = 0; round < 50; ++round) {
     for (std::uint64_t p : {1, 2, 3, 4, 5})
@@ -479,7 +479,7 @@ CAF_TEST_FIXTURE_SCOPE_END()
 
 // -- real threads --------------------------------------------------------------------------------------------------
 
-CAF_TEST(a writer that yields before a sync writes its group although no further write comes) {
+CAF_TEST(a writer with its own thread writes its group although no further write comes) {
   caf::actor_system_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
@@ -491,7 +491,7 @@ CAF_TEST(a writer that yields before a sync writes its group although no further
     message.work.entries.push_back(make_entry(1, 1, 10));
     caf::anon_send(writer, std::move(message));
   };
-  // Each group causes the next 40 writes, so the second group is large and the third one yields.
+  // Each group causes the next 40 writes.
   log->before_write = [&](const group&) {
     for (std::uint64_t i = 0; log->groups.size() < 3 && i < 40; ++i)
       send(log->groups.size() * 100 + i);

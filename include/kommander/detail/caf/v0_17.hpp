@@ -40,39 +40,6 @@ using caf::detail::type_list;
 /// Scheduler of the thread that runs an actor.
 using execution_context = caf::execution_unit;
 
-/// Result of an actor's `enqueue`.
-using enqueue_result = void;
-
-/// Returns a context that any thread may use.
-inline execution_context* scheduler_of(caf::actor_system& system) {
-  return system.dummy_execution_unit();
-}
-
-/// Gives an actor with messages to a scheduler, and with it one reference.
-inline void schedule(execution_context& scheduler, caf::resumable* job) {
-  scheduler.exec_later(job);
-}
-
-/// Base of contexts that take such actors.
-class job_sink : public execution_context {
-  void exec_later(caf::resumable* job) final {
-    take_job(job);
-  }
-
-  virtual void take_job(caf::resumable* job) = 0;
-};
-
-/// Base of work for a scheduler that is no actor.
-class job : public caf::resumable, public caf::ref_counted {
-  void intrusive_ptr_add_ref_impl() final {
-    ref();
-  }
-
-  void intrusive_ptr_release_impl() final {
-    deref();
-  }
-};
-
 /// Buffer of CAF's sockets and serializers.
 using byte_buffer = std::vector<char>;
 
@@ -83,22 +50,6 @@ using message_content = caf::type_erased_tuple;
 template <class T>
 std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{received.move_if_unshared<T>(0)} : std::nullopt;
-}
-
-/// Returns a message of `self` with its place in a mailbox.
-template <class T>
-caf::mailbox_element_ptr make_element(caf::local_actor& self, caf::message_id id, T&& content) {
-  return caf::make_mailbox_element(self.ctrl(), id, {}, std::forward<T>(content));
-}
-
-/// Fulfils a promise of `self`. CAF would allocate the answer and its place in the mailbox separately.
-template <class T>
-void deliver(caf::local_actor& self, caf::typed_response_promise<T>& typed, T&& answer) {
-  caf::response_promise& promise = typed;
-  if (!promise.source() || !promise.stages().empty())
-    return void(typed.deliver(std::move(answer)));
-  promise.source()->get()->enqueue(make_element(self, promise.id().response_id(), std::move(answer)), self.context());
-  promise = caf::response_promise{};
 }
 
 /// Returns the state of a stateful actor.
@@ -129,20 +80,6 @@ std::optional<T> value_as(const caf::config_value& value) {
 class start_hook : public caf::thread_hook {
   void thread_started() final {}
   void thread_terminates() final {}
-};
-
-/// Base of actors without a mailbox: the thread of each sender calls `receive`.
-class direct_actor : public caf::monitorable_actor {
-public:
-  explicit direct_actor(caf::actor_config& config) : caf::monitorable_actor{config} {}
-
-  void enqueue(caf::mailbox_element_ptr message, execution_context* context) final {
-    if (!handle_system_message(*message, context, true))
-      receive(std::move(message), context);
-  }
-
-private:
-  virtual void receive(caf::mailbox_element_ptr message, execution_context* context) = 0;
 };
 
 // -- inspection -----------------------------------------------------------------------------------------------------

@@ -32,41 +32,6 @@ using caf::type_list;
 
 using execution_context = caf::scheduler;
 
-using enqueue_result = bool;
-
-inline execution_context* scheduler_of(caf::actor_system& system) {
-  return &system.scheduler();
-}
-
-inline void schedule(execution_context& scheduler, caf::resumable* job) {
-  scheduler.schedule(job);
-}
-
-class job_sink : public execution_context {
-  void schedule(caf::resumable* job) final {
-    take_job(job);
-  }
-
-  void delay(caf::resumable* job) final {
-    take_job(job);
-  }
-
-  void start() final {}
-  void stop() final {}
-
-  virtual void take_job(caf::resumable* job) = 0;
-};
-
-class job : public caf::resumable, public caf::ref_counted {
-  void ref_resumable() const noexcept final {
-    ref();
-  }
-
-  void deref_resumable() const noexcept final {
-    deref();
-  }
-};
-
 using byte_buffer = caf::byte_buffer;
 
 using message_content = caf::message;
@@ -74,16 +39,6 @@ using message_content = caf::message;
 template <class T>
 std::optional<T> take(message_content& received) {
   return received.match_elements<T>() ? std::optional<T>{std::move(received.get_mutable_as<T>(0))} : std::nullopt;
-}
-
-template <class T>
-caf::mailbox_element_ptr make_element(caf::local_actor& self, caf::message_id id, T&& content) {
-  return caf::make_mailbox_element(self.ctrl(), id, std::forward<T>(content));
-}
-
-template <class T>
-void deliver(caf::local_actor&, caf::typed_response_promise<T>& promise, T&& answer) {
-  promise.deliver(std::move(answer));
 }
 
 template <class Self>
@@ -118,23 +73,6 @@ std::optional<T> value_as(const caf::config_value& value) {
 class start_hook : public caf::thread_hook {
   void thread_started(caf::thread_owner) final {}
   void thread_terminates() final {}
-};
-
-class direct_actor : public caf::abstract_actor {
-public:
-  explicit direct_actor(caf::actor_config& config) : caf::abstract_actor{config} {}
-
-  bool enqueue(caf::mailbox_element_ptr message, execution_context* context) final {
-    receive(std::move(message), context);
-    return true;
-  }
-
-  void setup_metrics() {}
-
-private:
-  void force_close_mailbox() final {}
-
-  virtual void receive(caf::mailbox_element_ptr message, execution_context* context) = 0;
 };
 
 // -- inspection -----------------------------------------------------------------------------------------------------

@@ -5,10 +5,10 @@
 #include <list>
 
 #include "net/middleman/gateway.hpp"
+#include "tests/support/this_process.hpp"
 #include "tests/unit/net/attacks.hpp"
 #include "tests/unit/net/impostor.hpp"
 #include "tests/unit/net/secret/secret_socket.hpp"
-#include "tests/support/this_process.hpp"
 
 #include <caf/test/unit_test.hpp>
 

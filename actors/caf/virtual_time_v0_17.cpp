@@ -1,5 +1,5 @@
 // Virtual time with the test scheduler of CAF 0.17.
-#include "actors/testing/virtual_time.hpp"
+#include "actors/caf/virtual_time.hpp"
 
 #include <caf/scheduler/test_coordinator.hpp>
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/testing/virtual_time.hpp"
+#include "actors/caf/virtual_time.hpp"
 
 namespace kommander::testing {
 

@@ -1,5 +1,5 @@
 // Virtual time for CAF 1.x, which does not export its test scheduler.
-#include "actors/testing/virtual_time.hpp"
+#include "actors/caf/virtual_time.hpp"
 
 #include <map>
 
