@@ -125,10 +125,10 @@ struct transport_context {
   std::size_t frame_bytes_max = std::size_t{1} << 20; ///< Maximum size of a frame's body.
   /// Maximum size of a message, over all its frames. It depends on no setting, so each node receives each entry.
   std::size_t message_bytes_max = std::size_t{128} << 20;
-  std::size_t link_window_bytes = std::size_t{16} << 20; ///< Maximum unacknowledged bytes per peer.
-  std::size_t link_queue_bytes = std::size_t{32} << 20;  ///< Maximum bytes per peer that wait for the window.
-  security_config security;                              ///< Proof that each connection must give.
-  std::size_t connections_max = 256;                     ///< Maximum accepted connections.
+  std::size_t link_window_bytes = node_limits{}.link_window_bytes; ///< Maximum unacknowledged bytes per peer.
+  std::size_t link_queue_bytes = std::size_t{32} << 20;            ///< Maximum bytes per peer that wait for the window.
+  security_config security;                                        ///< Proof that each connection must give.
+  std::size_t connections_max = 256;                               ///< Maximum accepted connections.
   std::uint32_t handshakes_per_second = 50; ///< Maximum failed handshakes per address, with authentication; bursts of
                                             ///< four times as many.
   std::chrono::milliseconds connect_timeout{2000};      ///< Maximum duration of one attempt to connect.

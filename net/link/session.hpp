@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "kommander/config.hpp"
 #include "kommander/detail/raft_message.hpp"
 #include "net/codec/body_budget.hpp"
 #include "net/codec/frame.hpp"
@@ -18,7 +19,7 @@ namespace kommander::net {
 struct session_limits {
   std::size_t frame_bytes_max = std::size_t{1} << 20;
   std::size_t message_bytes_max = std::size_t{6} << 20;
-  std::size_t window_bytes = std::size_t{16} << 20; ///< Entries are sent while fewer bytes are unacknowledged.
+  std::size_t window_bytes = node_limits{}.link_window_bytes; ///< Entries leave while fewer are unacknowledged.
   std::size_t control_bytes = std::size_t{4} << 20; ///< Bytes by which control messages may exceed the window.
 };
 

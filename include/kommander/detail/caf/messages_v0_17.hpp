@@ -1,5 +1,7 @@
 /// Smaller containers for the library's messages and their handlers. CAF 0.17 compiles some sixty functions for each message type in each file
 /// that sends it. These specializations share all but a few of them, and behave in the same way.
+///
+/// They exist only for speed: without them, a file with actors compiles 20 % longer (tests/bench/mechanisms.md).
 #pragma once
 
 #include <string>
