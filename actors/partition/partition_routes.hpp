@@ -1,4 +1,4 @@
-/// Maps the partitions of a node to their actors. The threads of the transport read this table directly, without a
+/// Maps the partitions of a node to their actors. The links read this table directly, without a
 /// message to the node's actor.
 #pragma once
 

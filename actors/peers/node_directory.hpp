@@ -1,4 +1,4 @@
-/// Links to other nodes, their addresses, and the partition map. All actors of the node and the transport's threads
+/// Links to other nodes, their addresses, and the partition map. All actors of the node and the transport
 /// read them. Only the raft actor changes them, and replaces whole tables.
 #pragma once
 

@@ -34,7 +34,7 @@ public:
 
   void close();
 
-  /// Ends a session without progress for `step_timeout`, but never an import.
+  /// Ends a session without progress for `snapshot_step_timeout`, but never an import.
   void expire(time_point now);
 
   /// Returns the session that has ended since the last call. A replaced session is not reported.

@@ -31,12 +31,12 @@ public:
 
   void close(node_id peer);
 
-  /// Ends the session after a failure. The peer gets no new session before `step_timeout` has passed.
+  /// Ends the session after a failure. The peer gets no new session before `snapshot_step_timeout` has passed.
   void fail(node_id peer, time_point now);
 
   void close_all();
 
-  /// Ends sessions without progress for `step_timeout`.
+  /// Ends sessions without progress for `snapshot_step_timeout`.
   void expire(time_point now);
 
   /// Returns the sessions that have ended since the last call.

@@ -68,7 +68,7 @@ struct snapshot_chunk_input {
   bool last = false;
 };
 
-/// There is no export, or it cannot be read. The core repeats the request after `step_timeout` at the earliest.
+/// There is no export, or it cannot be read. The core repeats the request after `snapshot_step_timeout` at the earliest.
 struct snapshot_unavailable_input {
   node_id peer;
   snapshot_session session = 0;

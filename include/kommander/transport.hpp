@@ -61,7 +61,7 @@ using peer_link = cafx::typed<void(link_send), void(link_retarget), link_status(
 bytes pack_messages(const std::vector<raft_message>& messages, std::uint8_t format = 1);
 result<std::vector<raft_message>> unpack_messages(const bytes& packed, node_id from, node_id to);
 
-/// Receives the messages of the peer `from` in the order of sending, on a thread of the link. The transport has
+/// Receives the messages of the peer `from` in the order of sending, in a handler of the link. The transport has
 /// verified the sender and the receiver, with the numbers of their disks. Must not block.
 using message_sink = std::function<void(node_id from, std::vector<raft_message>&& messages)>;
 

@@ -119,7 +119,7 @@ CAF_TEST(a state machine that never answers an export blocks nothing else) {
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 0u);
   for (const auto& watch : x.watches)
     watch->mute_export = false;
-  x.check(); // the leader tries again after `step_timeout`
+  x.check(); // the leader tries again after `snapshot_step_timeout`
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
 }
 

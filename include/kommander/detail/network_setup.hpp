@@ -6,8 +6,8 @@
 
 namespace kommander {
 
-/// Prepares `config` for the middleman transport and the client port. Registers the wire message type, and lets
-/// the middleman's own thread do its work, which saves a thread switch per message. Installs unique CAF node ids
+/// Prepares `config` for the middleman transport and the client port. Registers the wire message type, and sets
+/// `middleman.workers` to 0, which saves a change of threads for each frame. Installs unique CAF node ids
 /// from the node's name and a random number per actor system, because containers may share addresses and process
 /// ids.
 ///
