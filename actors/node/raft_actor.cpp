@@ -151,6 +151,7 @@ public:
     helpers_.end_watchers();
     events_.clear();
     logs_.close();
+    component_logger("wal")->flush(); // the application may destroy its sinks after the stop
   }
 
 private:

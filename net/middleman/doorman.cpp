@@ -41,21 +41,20 @@ bool takes_too_much(int socket, const socket_limits& limits) {
   return is_among_last_descriptors(socket, is_for_nodes ? spared_by_nodes : spared_by_clients);
 }
 
-void log_lack_of_descriptors() {
+void log_lack_of_descriptors(spdlog::logger& log) {
   thread_local log_limiter limiter;
   if (limiter.admit() >= 0)
-    network_log()->error(
-      "connections are closed at once: the process has too few file descriptors left, its limit is {}. "
-      "Start it with a higher one (ulimit -n, LimitNOFILE)",
-      raise_descriptor_limit(0).now);
+    log.error("connections are closed at once: the process has too few file descriptors left, its limit is {}. "
+              "Start it with a higher one (ulimit -n, LimitNOFILE)",
+              raise_descriptor_limit(0).now);
 }
 
-void log_full_port(std::size_t connections_max) {
+void log_full_port(spdlog::logger& log, std::size_t connections_max) {
   thread_local log_limiter limiter;
   if (limiter.admit() >= 0)
-    network_log()->warn("connections are closed at once: a port has {} of them, its connections_max. Let clients share "
-                        "connections, or spread them over the nodes",
-                        connections_max);
+    log.warn("connections are closed at once: a port has {} of them, its connections_max. Let clients share "
+             "connections, or spread them over the nodes",
+             connections_max);
 }
 
 /// Minimum time between two checks of all connections that new connections cause.
@@ -100,7 +99,7 @@ bool accept_policy::try_accept(caf::io::network::native_socket& accepted, caf::i
 }
 
 void accept_policy::take_without_descriptor(caf::io::network::native_socket listening) {
-  log_lack_of_descriptors();
+  log_lack_of_descriptors(*state_->log);
   if (reserve_ >= 0)
     ::close(reserve_);
   if (auto refused = ::accept4(listening, nullptr, nullptr, SOCK_CLOEXEC); refused >= 0)
@@ -130,11 +129,11 @@ bool doorman::new_connection() {
     sweep();
   auto is_too_much = takes_too_much(socket, *limits_);
   if (is_too_much)
-    log_lack_of_descriptors();
+    log_lack_of_descriptors(*state_->log);
   if (is_too_much || accepted_.size() >= limits_->connections_max)
     make_room();
   if (accepted_.size() >= limits_->connections_max)
-    log_full_port(limits_->connections_max);
+    log_full_port(*state_->log, limits_->connections_max);
   if (is_too_much || closed_ || detached() || accepted_.size() >= limits_->connections_max) {
     ++state_->counters.turned_away;
     ::close(socket);

@@ -24,6 +24,22 @@ constexpr std::size_t kept_buffer_bytes = std::size_t{256} << 10;
 /// Maximum bytes read at once.
 constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
 
+/// Number of messages in the broker's mailbox above which the connections read slowly.
+constexpr std::size_t broker_backlog_max = 1000;
+
+/// Time that each received packet then costs. The broker writes an answer in less.
+constexpr std::chrono::microseconds packet_time{20};
+
+/// Reads only while its stream may.
+struct paced_tcp : caf::policy::tcp {
+  caf::io::network::rw_state read_some(std::size_t& n, caf::io::network::native_socket socket, void* to,
+                                       std::size_t most) const {
+    return stream.may_read() ? tcp::read_some(n, socket, to, most) : caf::io::network::rw_state::indeterminate;
+  }
+
+  socket_stream& stream;
+};
+
 /// CAF uses the socket's number as handle. The next connection could then get the handle of a connection that the
 /// broker still cleans up.
 caf::io::connection_handle next_connection_handle() {
@@ -55,7 +71,7 @@ void finish_removal(caf::io::network::event_handler& handler) {
 
 void socket_stream::handle_event(caf::io::network::operation op) {
   note_establishment();
-  caf::policy::tcp policy;
+  paced_tcp policy{{}, *this};
   handle_event_impl(op, policy);
 }
 
@@ -100,6 +116,7 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
             [this](const caf::node_id& peer_id) { return state_->connections.may_introduce(peer_id, this); }},
     origin_{std::move(origin)} {
   ++state_->counters.open;
+  stream_.may_read = [this] { return may_read(); };
   if (limits_->channels)
     channel_ = limits_->channels->make(origin_.accepted ? channel_side::accepting : channel_side::dialing,
                                        origin_.expected, origin_.address);
@@ -155,6 +172,18 @@ void scribe::flush() {
   }
 }
 
+/// The event loop reads requests faster than the broker writes their answers, and heartbeats wait in the same mailbox. So a
+/// backlog slows each connection down by the packets that it sends. All clients share the rate that one node has.
+bool scribe::may_read() {
+  auto sharing = limits_->peers == peer_role::node ? 1 : static_cast<std::int64_t>(state_->counters.open);
+  if (detached() || clock::now() - heard_ >= packet_time * read_headers_ * sharing)
+    return true;
+  auto& mailbox = parent()->mailbox(); // this thread is its reader
+  auto is_free = mailbox.closed() || mailbox.blocked() || mailbox.size() <= broker_backlog_max;
+  state_->counters.delayed_reads += is_free ? 0 : 1;
+  return is_free;
+}
+
 bool scribe::consume(cafx::execution_context* context, const void* data, std::size_t n) {
   if (cut_ || detached())
     return false;
@@ -162,9 +191,9 @@ bool scribe::consume(cafx::execution_context* context, const void* data, std::si
   scribe_handle guard{this};
   heard_ = clock::now();
   const auto* bytes = static_cast<const char*>(data);
-  has_read_header_ = false;
+  read_headers_ = 0;
   auto going_on = channel_ ? take_wire(context, {bytes, n}) : take_plain(context, {bytes, n});
-  if (!has_read_header_)
+  if (read_headers_ == 0)
     continued_ = heard_;
   return going_on;
 }
@@ -180,7 +209,7 @@ bool scribe::take_header(cafx::execution_context* context, const char* data, std
     state_->connections.cut(peer(), true);
     return false;
   }
-  has_read_header_ = true;
+  ++read_headers_;
   header_.clear();
   cafx::append(header_, {data, n});
   if (filter_.payload_bytes() > 0) {
@@ -231,7 +260,7 @@ bool scribe::is_forged() {
     return false;
   ++state_->counters.dropped_packets;
   if (auto suppressed = state_->auth_failures.admit(); suppressed >= 0)
-    network_log()->warn("refused a frame: {} ({} more since the last such line)", why, suppressed);
+    state_->log->warn("refused a frame: {} ({} more since the last such line)", why, suppressed);
   return true;
 }
 
@@ -332,8 +361,8 @@ bool scribe::distrust(const std::string& why) {
   objection_ = why;
   auto suppressed = state_->auth_failures.admit();
   if (suppressed >= 0)
-    network_log()->warn("closed the connection {} {}: {} ({} more since the last such line)",
-                        origin_.accepted ? "from" : "to", origin_.address, why, suppressed);
+    state_->log->warn("closed the connection {} {}: {} ({} more since the last such line)",
+                      origin_.accepted ? "from" : "to", origin_.address, why, suppressed);
   cut();
   return false;
 }

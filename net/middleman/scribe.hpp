@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -31,6 +32,8 @@ void finish_removal(caf::io::network::event_handler& handler);
 class socket_stream final : public caf::io::network::stream {
 public:
   using stream::stream;
+
+  std::function<bool()> may_read; ///< Asked before each read. While it is false, the data wait in the kernel.
 
   void handle_event(caf::io::network::operation op) override;
 
@@ -121,6 +124,7 @@ public:
 private:
   using clock = std::chrono::steady_clock;
 
+  bool may_read();
   bool take_header(cafx::execution_context* context, const char* data, std::size_t n);
   bool take_payload(cafx::execution_context* context, cafx::byte_buffer& payload);
   bool is_forged();
@@ -152,9 +156,9 @@ private:
   bool is_unrouted_ = false;              ///< True if the broker has kept an older connection of the peer.
   bool launched_ = false;
   bool expects_payload_ = false;
-  bool has_read_header_ = false; ///< True if the present read has completed the header of a packet.
-  bool is_proving_ = false;      ///< True if the peer has begun the authentication, and has not completed it.
-  std::string objection_;        ///< Reason of a failed authentication.
+  unsigned read_headers_ = 0; ///< Number of headers of packets that the last read has completed.
+  bool is_proving_ = false;   ///< True if the peer has begun the authentication, and has not completed it.
+  std::string objection_;     ///< Reason of a failed authentication.
   std::atomic<bool> cut_{false};
   clock::time_point born_ = clock::now();
   clock::time_point heard_ = born_;

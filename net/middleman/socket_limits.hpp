@@ -52,6 +52,7 @@ struct socket_counters {
   std::atomic<std::uint64_t> refused_frames{0};  ///< Frames that the gateway has refused.
   std::atomic<std::uint64_t> to_broker{0};       ///< Messages that CAF's broker has taken from connections.
   std::atomic<std::uint64_t> from_broker{0};     ///< Messages that CAF's broker has written to connections.
+  std::atomic<std::uint64_t> delayed_reads{0};   ///< Reads that have waited, because the broker had a backlog.
   std::atomic<std::uint64_t> handshake_timeouts{0};
   std::atomic<std::uint64_t> idle_timeouts{0};
   std::atomic<std::uint64_t> overflows{0}; ///< Connections closed because the peer did not read.

@@ -36,6 +36,12 @@ private:
 
 /// Shared with the sockets, some of which outlive their actor system for a short time.
 struct network_state {
+  /// The application may destroy its sinks after the actor system.
+  ~network_state() {
+    log->flush();
+  }
+
+  std::shared_ptr<spdlog::logger> log = network_log(); ///< A look-up could wait for a blocked sink.
   socket_counters counters;
   connection_table connections;
   log_limiter auth_failures;         ///< Limits log lines on failed authentications. Only for the middleman's thread.

@@ -3,6 +3,7 @@
 
 #include "kommander/kommander.hpp"
 #include "net/middleman/system_module.hpp"
+#include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -81,6 +82,27 @@ CAF_TEST(a client with too many unread bytes is cut and connects again) {
     auto again = connect(client.system, server.where, patience);
     return again && call(*again, query{first, bytes{"5"}}).ok();
   }));
+}
+
+CAF_TEST(a flood of requests waits in its connection and gets all answers) {
+  limited_node server{{.unsent_bytes_max = std::size_t{1} << 30}};
+  auto& counters = net::state_of(server.system)->counters;
+  basp_client flooder{server.system, server.where, net::make_unique_node_id("")};
+  CAF_REQUIRE(flooder.accepted());
+  auto one =
+    flooder.writer().packet(basp_type::direct_message, flooder.writer().content(caf::make_message(get_leader{first})),
+                            basp_writer::normal | 7, 5, flooder.published());
+  std::string thousand;
+  for (auto i = 0; i < 1000; ++i)
+    thousand += one;
+  std::uint64_t sent = 0;
+  for (; counters.delayed_reads == 0 && sent < 2'000'000; sent += 1000)
+    CAF_REQUIRE(flooder.socket().send(thousand));
+  CAF_CHECK(counters.delayed_reads > 0);
+  client_process other;
+  CAF_CHECK(call(connect(other.system, server.where, patience).value(), get_leader{first}).ok());
+  CAF_CHECK(eventually([&] { return counters.from_broker > sent; }));
+  CAF_CHECK(counters.overflows == 0 && counters.dropped_packets == 0);
 }
 
 CAF_TEST(an answer above sixteen mebibytes ends the connection and the client connects again) {
