@@ -37,3 +37,6 @@ kommander_compile_as(kommander_server_options cold)
 kommander_compile_together(kommander_server_options)
 kommander_example(kommander-server server/main.cpp server/ledger.cpp server/log_file.cpp server/service.cpp
                   LINK kommander_allocator kommander_kv kommander_server_options spdlog::spdlog xxHash::xxhash ${CMAKE_DL_LIBS})
+if(kommander_caf STREQUAL "v1") # GCC 12 misreads the reference count of CAF's promises
+  target_compile_options(kommander-server PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-use-after-free>)
+endif()
