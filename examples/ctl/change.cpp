@@ -261,11 +261,11 @@ void replicate(const options& line) {
         time.advanced();
       auto text = "replicas of " + counted(left, "partition") + " still move";
       news.show(what + ": " + text);
-      auto moving = std::ranges::count_if(map.partitions, [](const partition_info& partition) {
+      auto unsettled = std::ranges::count_if(map.partitions, [](const partition_info& partition) {
         return partition.state != partition_state::removed && partition.placement.phase != placement_phase::settled;
       });
       auto is_move = [](const stalled_work& work) { return work.kind == work_kind::replica_move; };
-      if (time.is_over(static_cast<std::size_t>(moving), is_move))
+      if (time.is_over(static_cast<std::size_t>(unsettled), is_move))
         throw ending{exit_status::outcome_unknown, text + time.cause() + ". kommanderctl partitions shows them"};
       std::this_thread::sleep_for(pause_between_looks);
     }
