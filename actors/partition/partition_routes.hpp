@@ -2,11 +2,11 @@
 /// message to the node's actor.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <vector>
 
+#include "actors/common/shared_value.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_calls.hpp"
 #include "actors/swim/heard_gossip.hpp"
@@ -49,9 +49,9 @@ private:
   void pass_on_gossip(std::vector<raft_message>& messages) const;
   void pass_on_calls(std::vector<raft_message>& messages) const;
 
-  std::atomic<std::shared_ptr<const partition_table>> table_;
-  std::atomic<std::shared_ptr<const node_calls_receiver>> calls_receiver_; ///< Null: none, as for those that follow.
-  std::atomic<std::shared_ptr<const gossip_receiver>> gossip_receiver_;
+  shared_value<partition_table> table_;
+  shared_value<node_calls_receiver> calls_receiver_; ///< Null: none, as for those that follow.
+  shared_value<gossip_receiver> gossip_receiver_;
 };
 
 } // namespace kommander

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "actors/common/heard_names.hpp"
+#include "actors/common/shared_value.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/transport.hpp"
 
@@ -187,11 +188,11 @@ public:
 
 private:
   node_info self_;
-  std::atomic<std::shared_ptr<const node_names>> names_;
-  std::atomic<std::shared_ptr<const link_table>> table_;
-  std::atomic<std::shared_ptr<const caf::weak_actor_ptr>> introduction_receiver_;
-  std::atomic<std::shared_ptr<const partition_map>> map_;
-  std::atomic<std::shared_ptr<const std::vector<node_id>>> silent_;
+  shared_value<node_names> names_;
+  shared_value<link_table> table_;
+  shared_value<caf::weak_actor_ptr> introduction_receiver_;
+  shared_value<partition_map> map_;
+  shared_value<std::vector<node_id>> silent_;
 };
 
 } // namespace kommander

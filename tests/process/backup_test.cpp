@@ -109,7 +109,7 @@ CAF_TEST(the tools work on each kind of folder and end with a status on each wro
                                                    {"copy-log", "--wal-path", in / "new", "--to-path", wrong}};
       for (const auto& command : commands) {
         auto refused = run_ctl(servers, {0}, command);
-        CAF_CHECK(refused.end == ending{1, 0} || refused.end == ending{2, 0});
+        CAF_CHECK((refused.end == ending{1, 0} || refused.end == ending{2, 0}));
       }
     }
     CAF_CHECK(!fs::exists(in / "unused"));
