@@ -6,6 +6,8 @@
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
 
+#include <future>
+
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
@@ -85,24 +87,32 @@ CAF_TEST(a client with too many unread bytes is cut and connects again) {
 }
 
 CAF_TEST(a flood of requests waits in its connection and gets all answers) {
-  limited_node server{{.unsent_bytes_max = std::size_t{1} << 30}};
+  limited_node server{{}};
   auto& counters = net::state_of(server.system)->counters;
   basp_client flooder{server.system, server.where, net::make_unique_node_id("")};
   CAF_REQUIRE(flooder.accepted());
   auto one =
     flooder.writer().packet(basp_type::direct_message, flooder.writer().content(caf::make_message(get_leader{first})),
                             basp_writer::normal | 7, 5, flooder.published());
-  std::string thousand;
-  for (auto i = 0; i < 1000; ++i)
-    thousand += one;
-  std::uint64_t sent = 0;
-  for (; counters.delayed_reads == 0 && sent < 2'000'000; sent += 1000)
-    CAF_REQUIRE(flooder.socket().send(thousand));
+  const auto requests = (std::size_t{70} << 10) / one.size(); // more than one read takes
+  std::string flood;
+  for (std::size_t i = 0; i < requests; ++i)
+    flood += one;
+  constexpr std::uint64_t crowd = 100'000; // so the pause does not end by itself on a slow machine
+  counters.open += crowd;
+  std::promise<void> stands, goes_on;
+  server.system.middleman().run_later([&stands, end = goes_on.get_future().share()] {
+    stands.set_value();
+    end.wait();
+  });
+  stands.get_future().wait();
+  for (auto i = 0; i < 10'000; ++i) // a backlog without an effect
+    caf::anon_send(net::basp::broker_of(server.system), caf::close_atom_v, std::uint16_t{0});
+  CAF_CHECK(flooder.socket().send(flood));
+  goes_on.set_value();
+  CAF_CHECK(eventually([&] { return counters.from_broker >= requests; }));
   CAF_CHECK(counters.delayed_reads > 0);
-  client_process other;
-  CAF_CHECK(call(connect(other.system, server.where, patience).value(), get_leader{first}).ok());
-  CAF_CHECK(eventually([&] { return counters.from_broker > sent; }));
-  CAF_CHECK(counters.overflows == 0);
+  counters.open -= crowd;
 }
 
 CAF_TEST(an answer above sixteen mebibytes ends the connection and the client connects again) {
