@@ -136,7 +136,17 @@ CAF_TEST(a copy that the first member has accepted loses nothing when the old le
       CAF_CHECK(eventually([&] { return user.lead(first, p); }));
     user.await_progress(100);
     CAF_CHECK(clone.terminate() == ending{});
-    replace_disk(servers, user, copied); // the remedy if the original is to stay
+    // The remedy if the original is to stay. If the copy has had the time to record its address, the name is bound to it.
+    CAF_CHECK(eventually([&] { return user.lead(first, 0); }));
+    user.await_progress(100);
+    if (user.members(first).roster.find(cluster::id_of(copied))->address == clone.address()) {
+      servers.kill(copied);
+      CAF_CHECK(eventually([&] {
+        run_ctl(servers, {first}, {"remove-member", cluster::name_of(copied), "--yes"});
+        return user.members(first).roster.members.size() == 2;
+      }));
+    }
+    replace_disk(servers, user, copied);
     CAF_CHECK_EQUAL(user.verdict(), "");
   });
 }

@@ -5,7 +5,8 @@ kommander_install(kommander_shared shared)
 kommander_tests(install SOURCES install_test.cpp LINK kommander_flags TIMEOUT 600 READS_CHECKOUT)
 add_dependencies(test-install kommander kommander_shared)
 target_compile_definitions(test-install PRIVATE CMAKE_PROGRAM="${CMAKE_COMMAND}" CXX_COMPILER="${CMAKE_CXX_COMPILER}"
-                           BUILT_TREE="${PROJECT_BINARY_DIR}" SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch")
+                           BUILT_TREE="${PROJECT_BINARY_DIR}" SCRATCH_DIR="${CMAKE_CURRENT_BINARY_DIR}/scratch"
+                           LISTS_ALL_OPTIONS=$<STREQUAL:${kommander_caf},v1>)
 if(KOMMANDER_CCACHE) # for the application that the suite compiles
   set_tests_properties(install PROPERTIES ENVIRONMENT "CMAKE_CXX_COMPILER_LAUNCHER=${KOMMANDER_CCACHE}")
 endif()

@@ -72,7 +72,8 @@ void check_application(elsewhere& there) {
   CAF_CHECK(output.find("apples: 42 \n") != std::string::npos);
   auto help = there.run("'" + there.path("build/orders") + "' --help");
   CAF_CHECK(help.find("\n  Timing and limits:\n    heartbeat-interval: ") != std::string::npos);
-  CAF_CHECK(help.find("inflight-messages-max") == std::string::npos);
+  // CAF 1.x then lists all options of the application by itself.
+  CAF_CHECK(help.find("inflight-messages-max") > (LISTS_ALL_OPTIONS ? help.find("--long-help explains") : help.size()));
   // A second start finds what the first one wrote.
   output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 42 \n") != std::string::npos);
