@@ -65,6 +65,3 @@ kommander_folder(keyed_state USES common
 kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)
-
-# The mailbox of CAF 0.17 casts the head of its list to a message and back. This file instantiates that code.
-set_source_files_properties(caf/caf_v0_17.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)

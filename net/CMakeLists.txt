@@ -10,6 +10,9 @@ kommander_folder(net USES security
          middleman/packet_filter.cpp middleman/peer_link_actor.cpp middleman/port.cpp middleman/scribe.cpp
          middleman/socket.cpp middleman/system_module.cpp middleman/system_module_${kommander_caf}.cpp
          middleman/basp_${kommander_basp}.cpp middleman/transport.cpp)
+if(KOMMANDER_SANITIZE MATCHES undefined) # the scribe asks for the size of a mailbox, where CAF 0.17 casts a list's head to a message
+  set_source_files_properties(middleman/scribe.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
+endif()
 kommander_folder(discovery USES net COLD
   ACTORS discovery/dns.cpp discovery/feed.cpp discovery/fixed.cpp discovery/multicast.cpp
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
