@@ -1,4 +1,4 @@
-/// The Debian packages, and the operator's handbook (examples/server/handbook/), whose commands run as they stand there
+/// The Debian packages, and the operator's handbook (examples/server/handbook/). Its commands run unchanged
 /// on machines with these packages.
 #define CAF_SUITE packages
 #include <caf/test/unit_test.hpp>

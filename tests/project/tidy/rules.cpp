@@ -50,7 +50,7 @@ std::string zone_of(const std::string& path) {
   return path.substr(first + 1, path.find('/', first + 1) - first - 1);
 }
 
-/// Folders whose headers each folder may include beside its own and include/ (actors/design/includes.md).
+/// True if the folder `from` may include the headers of `to` (actors/design/includes.md).
 bool may_include(const std::string& from, const std::string& to) {
   using folders = std::set<std::string>;
   static const std::map<std::string, folders> allowed{
