@@ -4,7 +4,7 @@ kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
   CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
-        common/status.cpp common/types.cpp)
+        common/status.cpp common/types.cpp common/value_encoding.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(caf USES common
   ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp)
@@ -18,7 +18,7 @@ kommander_folder(replicated USES raft
   CORES replicated/map_command.cpp replicated/map_state.cpp replicated/map_state_encoding.cpp
         replicated/operation_steps.cpp replicated/ownership.cpp replicated/placement_steps.cpp
         replicated/replica_choice.cpp replicated/replicated_state.cpp replicated/restored_part.cpp replicated/roster_steps.cpp
-        replicated/session_table.cpp replicated/ticket_table.cpp)
+        replicated/result_table.cpp replicated/session_table.cpp replicated/ticket_table.cpp)
 kommander_folder(swim USES common COLD
   CORES swim/gossip_queue.cpp swim/liveness.cpp swim/member_list.cpp swim/suspicion.cpp swim/swim_core.cpp
         swim/swim_core_probes.cpp swim/swim_message.cpp
@@ -30,11 +30,11 @@ kommander_folder(peers USES replicated
   CORES peers/call_table.cpp peers/node_request.cpp)
 kommander_folder(partition USES peers swim wal_scheduler
   CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
-        partition/log_tail.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
+        partition/log_tail.cpp partition/page_reader.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
          partition/copy_service.cpp partition/group_changes.cpp partition/log_compactor.cpp partition/machine_driver.cpp
          partition/proposal_admission.cpp partition/range_mover.cpp partition/replica_reports.cpp partition/replies.cpp
-         partition/snapshot_transfer.cpp)
+         partition/snapshot_transfer.cpp partition/feed_service.cpp partition/reseeding.cpp)
 kommander_folder(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
         coordinator/members/eviction.cpp coordinator/founding/founding_core.cpp coordinator/members/join_tracker.cpp coordinator/members/own_membership.cpp
@@ -42,20 +42,20 @@ kommander_folder(coordinator USES partition COLD
         coordinator/work_watch.cpp
   ACTORS coordinator/coordinator_actor.cpp coordinator/founding/founding_actor.cpp coordinator/members/member_actor.cpp)
 kommander_folder(client USES common
-  CORES client/client_core.cpp client/client_sessions.cpp
-  ACTORS client/client_actor.cpp)
+  CORES client/client_core.cpp client/client_sessions.cpp client/feed_core.cpp
+  ACTORS client/client_actor.cpp client/feed_actor.cpp)
 kommander_folder(peer_actors USES partition client
   ACTORS peers/forwarder_actor.cpp peers/node_caller_actor.cpp)
 kommander_folder(diagnosis USES replicated COLD
   ACTORS diagnosis/cluster_view.cpp diagnosis/diagnose.cpp diagnosis/diagnosis_actor.cpp diagnosis/member_findings.cpp
          diagnosis/partition_findings.cpp diagnosis/readiness.cpp)
 kommander_folder(node USES coordinator client
-  CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp
+  CORES node/hosted_record.cpp node/hosting_core.cpp node/leadership_core.cpp node/worker_core.cpp
   ACTORS node/requests.cpp node/node_identity.cpp)
 kommander_folder(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helpers.cpp node/replicas.cpp node/whereabouts.cpp
-         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp)
+         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_folder(offline USES node COLD
   ACTORS offline/backup_files.cpp offline/backup_folder.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)

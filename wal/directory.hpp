@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace spdlog {
 class logger;

@@ -6,6 +6,7 @@
 
 #include "actors/caf/caf_generation.hpp"
 #include "actors/common/log.hpp"
+#include "kommander/state_machine.hpp"
 
 namespace kommander::cafx {
 
@@ -20,6 +21,15 @@ void prepare(caf::actor_system_config& config) {
   prepare_generation(config);
   set_number(config, "scheduler.max-threads", std::max<std::size_t>(2, std::thread::hardware_concurrency()));
   set_number(config, "scheduler.max-throughput", 300);
+}
+
+result<done> may_block(std::string_view function, std::string_view instead) {
+  if (!is_shared_thread)
+    return done{};
+  return invalid_argument("`" + std::string{function}
+                          + "` would block a thread of CAF that all actors share. In an actor or a handler of events, "
+                          + (instead.empty() ? "" : std::string{instead} + ", or ")
+                          + "leave it to an ordinary thread or to an actor spawned with caf::detached");
 }
 
 caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content) {
@@ -64,12 +74,22 @@ std::string text_of(const std::exception_ptr& exception) {
 } // namespace
 
 caf::error exception_answer(const std::exception_ptr& exception) {
-  return exception_error(text_of(exception));
+  try {
+    std::rethrow_exception(exception);
+  } catch (const refused& why) {
+    return exception_error(caf::make_message(std::string{why.what()}, true));
+  } catch (...) {
+    return exception_error(caf::make_message(text_of(exception)));
+  }
+}
+
+bool is_thrown_refusal(const caf::error& answer) {
+  return answer && answer.compare(exception_error({})) == 0 && answer.context().match_elements<std::string, bool>();
 }
 
 std::optional<std::string> thrown_text(const caf::error& answer) {
   auto is_thrown = answer && answer.compare(exception_error({})) == 0 && answer.context().match_elements<std::string>();
-  return is_thrown ? std::optional{answer.context().get_as<std::string>(0)} : std::nullopt;
+  return is_thrown || is_thrown_refusal(answer) ? std::optional{answer.context().get_as<std::string>(0)} : std::nullopt;
 }
 
 void log_thrown(const std::exception_ptr& exception) {

@@ -5,7 +5,10 @@
 
 namespace kommander::cafx {
 
-/// Registers the library's errors, and selects the scheduler with one shared queue.
+/// True on the threads of CAF's scheduler and network, and while virtual time runs an actor.
+inline thread_local bool is_shared_thread = false;
+
+/// Registers the library's errors, selects the scheduler with one shared queue, and lets its threads set `is_shared_thread`.
 void prepare_generation(caf::actor_system_config& config);
 
 /// Makes `self` answer each message without a handler with the result of `refuse_message`.
@@ -15,7 +18,7 @@ void refuse_unexpected_messages(caf::scheduled_actor& self);
 caf::error refuse_message(const caf::scheduled_actor& self, const caf::message& content);
 
 /// Returns an error with a text, and with a code that no handler returns by itself.
-caf::error exception_error(std::string text);
+caf::error exception_error(caf::message context);
 
 /// Returns the text of an error of the category `kommander::status`.
 std::string status_text(std::uint8_t code, const caf::message& reason);

@@ -1,4 +1,7 @@
 // The functions of caf_compat.hpp that differ between the generations, for CAF 0.17.
+#include <pthread.h>
+
+#include <array>
 #include <iostream>
 
 #include <caf/detail/pretty_type_name.hpp>
@@ -24,6 +27,20 @@ public:
 
 private:
   answer_handler answered_;
+};
+
+/// CAF 0.17 tells the purpose of a thread only by the name that it has just given to it.
+class shared_thread_marker : public caf::thread_hook {
+public:
+  void init(caf::actor_system&) override {}
+
+  void thread_started() override {
+    std::array<char, 16> name{};
+    pthread_getname_np(pthread_self(), name.data(), name.size());
+    is_shared_thread = name.data() == std::string_view{"caf.multiplexer"};
+  }
+
+  void thread_terminates() override {}
 };
 
 caf::error accept_value(const caf::config_value&) {
@@ -221,13 +238,14 @@ bool is_status_error(const caf::error& why) noexcept {
   return why && why.category() == error_category;
 }
 
-caf::error exception_error(std::string text) {
+caf::error exception_error(caf::message context) {
   auto mark = caf::make_error(caf::exit_reason::unhandled_exception);
-  return {mark.code(), mark.category(), caf::make_message(std::move(text))};
+  return {mark.code(), mark.category(), std::move(context)};
 }
 
 void prepare_generation(caf::actor_system_config& config) {
   config.set("scheduler.policy", caf::atom("sharing"));
+  config.add_thread_hook<shared_thread_marker>();
   config.add_error_category(error_category, [](std::uint8_t code, caf::atom_value, const caf::message& reason) {
     return status_text(code, reason);
   });

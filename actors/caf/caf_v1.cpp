@@ -7,6 +7,8 @@
 
 #include <caf/io/middleman.hpp>
 #include <caf/telemetry/metric_registry.hpp>
+#include <caf/thread_hook.hpp>
+#include <caf/thread_owner.hpp>
 
 #include "actors/caf/caf_generation.hpp"
 
@@ -27,6 +29,17 @@ public:
 
 private:
   answer_handler answered_;
+};
+
+class shared_thread_marker : public caf::thread_hook {
+public:
+  void init(caf::actor_system&) override {}
+
+  void thread_started(caf::thread_owner owner) override {
+    is_shared_thread = owner == caf::thread_owner::scheduler || owner == caf::thread_owner::system;
+  }
+
+  void thread_terminates() override {}
 };
 
 /// A line of Prometheus' text format.
@@ -113,13 +126,14 @@ bool is_status_error(const caf::error& why) noexcept {
 }
 
 /// CAF 1.x has no name for this code, and does not use it.
-caf::error exception_error(std::string text) {
-  return caf::make_error(static_cast<caf::exit_reason>(UINT8_MAX), std::move(text));
+caf::error exception_error(caf::message context) {
+  return caf::error{static_cast<caf::exit_reason>(UINT8_MAX), std::move(context)};
 }
 
 void prepare_generation(caf::actor_system_config& config) {
   prepare_type_table();
   config.set("caf.scheduler.policy", "sharing");
+  config.add_thread_hook<shared_thread_marker>();
 }
 
 caf::config_option make_option(const std::string& group, const std::string& name, const std::string& text,

@@ -2,6 +2,7 @@
 
 #include <future>
 #include <memory>
+#include <mutex>
 #include <utility>
 
 #include "actors/caf/caf_generation.hpp"
@@ -11,18 +12,46 @@ namespace kommander::detail {
 
 namespace {
 
-/// True while the thread handles an event for `listen`. A blocked thread of CAF could stop all actors.
-thread_local bool handles_event = false;
+using std::chrono::milliseconds;
 
-struct event_scope {
-  event_scope() {
-    handles_event = true;
-  }
+/// Time for an answer after the timeout of its request.
+constexpr milliseconds answer_grace{2000};
 
-  ~event_scope() {
-    handles_event = false;
-  }
+/// For a request without a timeout: time before each probe of the scheduler, and time for the probe.
+constexpr milliseconds probe_time{10'000};
+
+/// Keeps a late answer away from the variables of a caller that has left.
+struct caller_presence {
+  std::mutex mutex;
+  bool has_left = false;
+  bool has_answer = false;
 };
+
+/// A node in another process may be paused, so its own timeouts are not enough.
+milliseconds default_limit(const caf::strong_actor_ptr& receiver, milliseconds timeout) {
+  if (receiver->node() == receiver->home_system->node())
+    return {};
+  return timeout.count() > 0 ? timeout + answer_grace : std::chrono::minutes{1};
+}
+
+bool scheduler_runs(caf::actor_system& system, milliseconds patience) {
+  auto ran = std::make_shared<std::promise<void>>();
+  auto probe = ran->get_future();
+  system.spawn([to = std::move(ran)](caf::event_based_actor*) { to->set_value(); });
+  return probe.wait_for(patience) == std::future_status::ready;
+}
+
+/// Waits by the clock of this thread, because CAF's timeouts need a free thread of the scheduler. Without a `limit`, the
+/// receiver ends the request itself, and some timeouts begin again with each progress. False: there is no answer in time.
+bool await_end(const std::future<failure>& end, caf::actor_system& system, milliseconds limit, milliseconds timeout) {
+  auto ends_within = [&](milliseconds time) { return end.wait_for(time) == std::future_status::ready; };
+  if (limit.count() > 0)
+    return ends_within(limit);
+  for (auto time = timeout.count() > 0 ? timeout : probe_time; !ends_within(time); time = std::max(time, answer_grace))
+    if (!scheduler_runs(system, timeout.count() > 0 ? answer_grace : probe_time))
+      return false;
+  return true;
+}
 
 } // namespace
 
@@ -37,14 +66,16 @@ void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& recei
                   self.context(), id.response_id());
 }
 
-failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,
-                      std::function<void(cafx::message_content&)> answered) {
-  if (handles_event)
-    return {status::invalid_argument, "`call` would block a thread of CAF in a handler of events: "
-                                      "use `ask` in an actor, or call from another thread"};
+failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, milliseconds limit,
+                      milliseconds timeout, std::function<void(cafx::message_content&)> answered) {
+  if (auto allowed = cafx::may_block("call", "use `ask`"); !allowed)
+    return allowed.error();
   auto lost = failure_of(caf::make_error(caf::sec::request_receiver_down));
   if (!receiver)
     return lost;
+  timeout = std::min(timeout, wait_time_max);
+  limit = limit.count() != 0 ? std::min<milliseconds>(limit, std::chrono::years{1}) : default_limit(receiver, timeout);
+  auto caller = std::make_shared<caller_presence>();
   auto ended = std::make_shared<std::promise<failure>>();
   auto waiting = ended->get_future();
   receiver->home_system->spawn([=, to = std::move(ended)](caf::event_based_actor* self) {
@@ -55,13 +86,26 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
     };
     self->monitor(receiver);
     self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF does not answer lost requests
-    auto take = [end, answered](cafx::message_content* answer, const caf::error& why) {
-      if (answer != nullptr)
+    auto take = [end, answered, caller](cafx::message_content* answer, const caf::error& why) {
+      if (std::lock_guard guard{caller->mutex}; answer != nullptr && !caller->has_left) {
         answered(*answer);
+        caller->has_answer = true;
+      }
       end(answer != nullptr ? failure{status::success, {}} : failure_of(why));
     };
     send_request(*self, receiver, request, take, limit);
   });
+  if (!await_end(waiting, *receiver->home_system, limit, timeout)) {
+    std::lock_guard guard{caller->mutex};
+    caller->has_left = true;
+    if (caller->has_answer)
+      return {status::success, {}};
+    if (limit.count() > 0)
+      return failure_of(caf::make_error(caf::sec::request_timeout));
+    return {status::proposal_timeout,
+            "all threads of CAF's scheduler are blocked, and the request may still take effect: "
+            "spawn actors that block with caf::detached"};
+  }
   try {
     return waiting.get();
   } catch (const std::future_error&) { // the actor system ends
@@ -69,19 +113,11 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
   }
 }
 
-std::chrono::milliseconds default_limit(const caf::strong_actor_ptr& receiver, std::chrono::milliseconds timeout) {
-  if (!receiver || receiver->node() == receiver->home_system->node())
-    return {};
-  return timeout.count() > 0 ? std::min(timeout, wait_time_max) + std::chrono::seconds{2} : std::chrono::minutes{1};
-}
-
 event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
                               std::function<void(const void*)> handler) {
   auto on = [&wanted, handler = std::move(handler)]<class Event>(const Event& event) {
-    if (typeid(Event) != wanted)
-      return;
-    event_scope scope;
-    handler(&event);
+    if (typeid(Event) == wanted)
+      handler(&event);
   };
   return system.spawn([on](event_listener::pointer self) -> event_listener::behavior_type {
     cafx::use_library_handlers(self);

@@ -34,7 +34,9 @@ struct state_part {
   log_index index = {};           ///< Last entry in the state.
   std::uint64_t milliseconds = 0; ///< Time of the latest entry in the state, by the clock of the log.
   bytes data = {};
-  bool last = false; ///< True if this is the last part.
+  bool last = false;         ///< True if this is the last part.
+  std::uint64_t library = 0; ///< Digest of that part of the library's state that is equal on all replicas.
+  std::uint64_t records = 0; ///< Last part: sum of `state_chunk::digest` over the whole state.
 };
 
 /// Ends a copy of the state or the log. Necessary after each copy, also after a complete one.

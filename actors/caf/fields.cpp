@@ -8,41 +8,49 @@ void register_messages(caf::actor_system_config& config) {
   cafx::add_types<caf::id_block::kommander_messages>(config);
 }
 
-KOMMANDER_INSPECT(propose, x.partition, x.type, x.payloads, x.auto_commit, x.expected_generation, x.key_hash, x.client,
-                  x.sequence, x.decide_within, x.forward, x.timeout)
-KOMMANDER_INSPECT(batch_entry, x.type, x.payload, x.auto_commit, x.expected_generation, x.key_hash)
-KOMMANDER_INSPECT(propose_batch, x.partition, x.entries, x.client, x.sequence, x.decide_within, x.forward, x.timeout)
+KOMMANDER_INSPECT(propose, x.partition, x.type, x.payloads, x.auto_commit, x.expected_generation, x.key, x.client,
+                  x.sequence, x.decide_within, x.forward, x.timeout, x.expected_term, x.not_before)
+KOMMANDER_INSPECT(batch_entry, x.type, x.payload, x.auto_commit, x.expected_generation, x.key)
+KOMMANDER_INSPECT(propose_batch, x.partition, x.entries, x.client, x.sequence, x.decide_within, x.forward, x.timeout,
+                  x.expected_term, x.not_before)
 KOMMANDER_INSPECT(propose_batch_result, x.results)
-KOMMANDER_INSPECT_WITH(commit_proposal, (x.key_hash), x.partition, x.ticket, x.forward, x.timeout)
-KOMMANDER_INSPECT_WITH(rollback_proposal, (x.key_hash), x.partition, x.ticket, x.forward, x.timeout)
+KOMMANDER_INSPECT(commit_proposal, x.partition, x.ticket, x.forward, x.timeout, x.key, x.expected_term)
+KOMMANDER_INSPECT(rollback_proposal, x.partition, x.ticket, x.forward, x.timeout, x.key, x.expected_term)
 KOMMANDER_INSPECT(checkpoint, x.partition, x.forward, x.timeout)
-KOMMANDER_INSPECT(query, x.partition, x.payload, x.policy, x.expected_generation, x.key_hash, x.forward, x.timeout)
-KOMMANDER_INSPECT(query_result, x.code, x.answer, x.index, x.age, x.leader, x.reason)
+KOMMANDER_INSPECT(query, x.partition, x.payload, x.policy, x.expected_generation, x.key, x.forward, x.timeout,
+                  x.expected_term)
+KOMMANDER_INSPECT(query_result, x.code, x.answer, x.index, x.age, x.leader, x.reason, x.time)
+KOMMANDER_INSPECT(worker_request, x.partition, x.name, x.payload, x.key, x.forward, x.timeout)
+KOMMANDER_INSPECT(worker_result, x.code, x.answer, x.leader, x.reason)
+KOMMANDER_INSPECT(worker_problem, x.partition, x.text)
 KOMMANDER_INSPECT(get_pending_tickets, x.partition)
 KOMMANDER_INSPECT(pending_ticket, x.ticket, x.index, x.entries, x.bytes, x.decide_before)
 KOMMANDER_INSPECT(pending_tickets, x.code, x.tickets, x.reason)
-KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason, x.first_sequence)
+KOMMANDER_INSPECT(payload_result, x.answer, x.refused)
+KOMMANDER_INSPECT(propose_result, x.code, x.ticket, x.index, x.leader, x.reason, x.first_sequence, x.answer, x.results)
 KOMMANDER_INSPECT(wait_for_leader, x.partition, x.stable_for, x.timeout)
 KOMMANDER_INSPECT(get_leader, x.partition)
 KOMMANDER_INSPECT(is_leader, x.partition)
 KOMMANDER_INSPECT(leader_result, x.code, x.leader, x.term, x.reason)
 KOMMANDER_INSPECT_WITH(transfer_leadership, (x.timeout), x.partition, x.target)
 KOMMANDER_INSPECT(step_down, x.partition)
-KOMMANDER_INSPECT_WITH(read_barrier, (x.forward, x.timeout), x.partition, x.policy, x.expected_generation, x.key_hash)
-KOMMANDER_INSPECT(read_result, x.code, x.index, x.leader, x.reason)
+KOMMANDER_INSPECT(reseed, x.partition, x.timeout)
+KOMMANDER_INSPECT(read_barrier, x.partition, x.policy, x.expected_generation, x.key, x.forward, x.timeout,
+                  x.expected_term)
+KOMMANDER_INSPECT(read_result, x.code, x.index, x.leader, x.reason, x.machine_version)
 KOMMANDER_INSPECT(get_partition_map)
 KOMMANDER_INSPECT(hash_range, x.first, x.last)
-KOMMANDER_INSPECT(partition_placement, x.factor, x.replicas, x.former, x.phase, x.version)
+KOMMANDER_INSPECT(partition_placement, x.factor, x.replicas, x.former, x.phase, x.version, x.read_only)
 KOMMANDER_INSPECT(leader_preference, x.node, x.zone)
 KOMMANDER_INSPECT(partition_info, x.id, x.state, x.routed, x.range, x.current, x.created, x.created_by_split,
-                  x.initial_range, x.initial_voters, x.placement, x.preferred)
+                  x.initial_range, x.initial_voters, x.placement, x.preferred, x.initial_machine_version)
 KOMMANDER_INSPECT(operation_info, x.id, x.kind, x.phase, x.source, x.target, x.routed, x.moving,
                   x.application_moves_data, x.source_generation, x.target_generation, x.reason)
 KOMMANDER_INSPECT(member_info, x.id, x.address, x.zone, x.role, x.joined, x.evicted, x.name, x.client, x.maintenance,
-                  x.format)
+                  x.format, x.machine_version, x.read_only)
 KOMMANDER_INSPECT(cluster_roster, x.version, x.members)
 KOMMANDER_INSPECT(partition_map, x.version, x.partitions, x.operations, x.next_id, x.replication_factor, x.roster,
-                  x.preferred, x.format)
+                  x.preferred, x.format, x.machine_version)
 KOMMANDER_INSPECT(change_partitions, x.what, x.partition, x.other, x.routed, x.range, x.boundary,
                   x.application_moves_data, x.allow_unowned_range, x.force, x.operation, x.replication_factor,
                   x.timeout, x.wait, x.preferred)
@@ -78,20 +86,25 @@ KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, 
                        x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions,
                        x.counted_sessions, x.checkpoint, x.ready, x.votes, x.restored, x.quiesced, x.load,
                        x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason, x.compaction,
-                       x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes)
+                       x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
+                       x.machine_version, x.reseeding)
 KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
 KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
                        x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
                        x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors,
                        x.descriptors_max, x.certificate_seconds, x.certificate_seconds_left, x.disconnected,
                        x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage,
-                       x.log_failure)
-KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes)
+                       x.log_failure, x.worker_problems, x.machine_version, x.cluster_machine_version)
+KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
 KOMMANDER_INSPECT(member_diagnosis, x.node, x.health)
 KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.obstacle)
 KOMMANDER_INSPECT(stop_verdict, x.safe, x.partitions, x.reason)
 KOMMANDER_INSPECT(get_diagnosis, x.without, x.departs, x.age_max)
 KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.obstacle, x.without)
+KOMMANDER_INSPECT(log_cursor, x.stage, x.partition, x.next, x.keys, x.keyless, x.routed, x.operation, x.source,
+                  x.cluster)
+KOMMANDER_INSPECT(read_applied, x.from, x.until, x.bytes_max, x.turn, x.waits)
+KOMMANDER_INSPECT(applied_page, x.code, x.leader, x.reason, x.next, x.entries, x.merged)
 
 } // namespace kommander

@@ -5,7 +5,7 @@
 
 #include "kommander/config.hpp"
 #include "kommander/messages.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 

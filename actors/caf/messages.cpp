@@ -1,7 +1,26 @@
 #include "kommander/messages.hpp"
 #include "kommander/call.hpp"
 
+#include "actors/common/node_clock.hpp"
+#include "actors/common/times.hpp"
+
+#include <algorithm>
+
 namespace kommander {
+
+hlc_timestamp hybrid_clock::now() const noexcept {
+  return shared_ ? shared_->issue(local_time(steady_->now())) : hlc_timestamp{};
+}
+
+result<done> hybrid_clock::advance(const hlc_timestamp& seen) const {
+  if (!shared_)
+    return invalid_argument("this hybrid_clock belongs to no node; ask a node with get_clock");
+  auto at = local_time(steady_->now());
+  if (auto refused = shared_->refuse(seen, wall_milliseconds(), at))
+    return *refused;
+  shared_->observe(seen, at);
+  return done{};
+}
 
 std::string_view to_string(raft_role role) noexcept {
   switch (role) {
@@ -184,15 +203,34 @@ failure failure_of(const caf::error& why) {
             : "the request has failed on the node: " + std::string{to_string(static_cast<status>(why.code()))}};
 }
 
-failure failure_of(const propose_batch_result& batch) {
-  failure worst{status::success, {}};
-  for (const auto& each : batch.results) {
-    if (each.code == status::success)
-      return {status::success, {}};
-    if (worst.code == status::success || outcome(each.code) == proposal_outcome::unknown)
-      worst = {each.code, each.reason};
+/// Ranks the status of an entry in a batch. The highest one stands for the batch.
+static int gravity_of(status code) noexcept {
+  if (code == status::result_lost)
+    return 2;
+  switch (outcome(code)) {
+    case proposal_outcome::applied: return 0;
+    case proposal_outcome::refused: return 1;
+    case proposal_outcome::not_applied: return 3;
+    case proposal_outcome::unknown: break;
   }
-  return worst;
+  return 4;
+}
+
+failure failure_of(const propose_batch_result& batch) {
+  const auto& all = batch.results;
+  auto worst = std::ranges::max_element(all, {}, [](const propose_result& each) { return gravity_of(each.code); });
+  if (worst == all.end() || worst->code == status::success)
+    return {status::success, {}};
+  failure why{worst->code, worst->reason.empty() ? std::string{to_string(worst->code)} : worst->reason};
+  if (std::ranges::all_of(all, [&](const propose_result& each) { return each.code == why.code; }))
+    return why;
+  auto is_not_applied = [](const propose_result& each) { return outcome(each.code) == proposal_outcome::not_applied; };
+  if (is_not_applied(*worst) && !std::ranges::all_of(all, is_not_applied))
+    why.code = status::partly_applied; // a repetition of the whole batch would apply the others again
+  why.message += " (entry " + std::to_string(worst - all.begin() + 1) + " of " + std::to_string(all.size()) + "; "
+                 + std::to_string(std::ranges::count(all, status::success, &propose_result::code))
+                 + " of them have succeeded, and call_unchecked returns the result of each)";
+  return why;
 }
 
 proposal_outcome outcome(const caf::error& why) noexcept {

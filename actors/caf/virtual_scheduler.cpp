@@ -2,9 +2,14 @@
 
 #include <algorithm>
 
+#include "actors/caf/caf_generation.hpp"
 #include "actors/caf/virtual_time.hpp"
 
 namespace kommander::testing {
+
+bool virtual_time::is_detached(const caf::strong_actor_ptr& actor) {
+  return actor && actor->get()->getf(caf::abstract_actor::is_detached_flag);
+}
 
 virtual_scheduler::virtual_scheduler(caf::actor_system& system, std::uint64_t seed)
   : system_{system},
@@ -21,6 +26,13 @@ bool virtual_scheduler::step() {
     return false;
   auto drawn = static_cast<std::ptrdiff_t>(random_() % jobs.size());
   std::rotate(jobs.begin(), jobs.begin() + drawn, jobs.begin() + drawn + 1);
+  struct shared_scope { // so a test refuses a blocking call of an actor, as the real scheduler does
+    bool before = std::exchange(cafx::is_shared_thread, true);
+
+    ~shared_scope() {
+      cafx::is_shared_thread = before;
+    }
+  } scope;
   virtual_time::run_first(system_);
   ++steps_;
   return true;

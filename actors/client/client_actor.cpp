@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <variant>
 
@@ -69,13 +70,23 @@ roster_timer::behavior_type remind(roster_timer::pointer self, milliseconds inte
   };
 }
 
+/// Returns the part of a client's result that comes from a node.
+template <class Result>
+auto& node_part(Result& whole) {
+  if constexpr (std::is_same_v<Result, worker_result>)
+    return whole;
+  else
+    return whole.result;
+}
+
 template <class Request, class Result>
 struct open_call {
   Request what;
   std::uint32_t key_hash = 0;
   caf::typed_response_promise<Result> promise;
-  decltype(Result::result) last{}; ///< Last answer of a node.
-  bool was_sent = false;           ///< True if a write may have had an effect.
+  time_point deadline{};
+  std::remove_cvref_t<decltype(node_part(std::declval<Result&>()))> last{}; ///< Last answer of a node.
+  bool was_sent = false; ///< True if a write or a request to a worker may have had an effect.
 };
 
 template <class Request, class Result>
@@ -84,8 +95,8 @@ using open_calls = std::map<request_number, open_call<Request, Result>>;
 template <class Result>
 Result refused_call(status code, std::string reason) {
   Result refusal;
-  refusal.result.code = code;
-  refusal.result.reason = std::move(reason);
+  node_part(refusal).code = code;
+  node_part(refusal).reason = std::move(reason);
   return refusal;
 }
 
@@ -170,7 +181,9 @@ public:
         auto bytes = request_bytes + x.payload.size();
         return take(queries_, x, {route_key(x.key), bytes, false, x.policy}, bytes);
       },
+      [this](worker_request& x) { return on_worker_request(x); },
       [this](const get_partition_map&) { return core_.map() ? *core_.map() : partition_map{}; },
+      [this](const read_applied& x) { return on_feed_read(x); },
       [this](const client_node& x) { on_node(x); },
       [this](const client_tick&) {
         ticks_ = false;
@@ -187,8 +200,10 @@ public:
       caf::anon_send(nodes_.at(order.node).handle,
                      close_session(order.partition, order.session.client, order.session.sequence));
     end_all(writes_);
+    end_feed_reads({});
     end_all(reads_);
     end_all(queries_);
+    end_all(tasks_);
     for (auto& [id, node] : nodes_)
       caf::anon_send_exit(node.connector, caf::exit_reason::user_shutdown);
     caf::anon_send_exit(timer_, caf::exit_reason::user_shutdown);
@@ -289,6 +304,7 @@ private:
     auto& [id, node] = *found;
     log_->info("{} is disconnected", name_of(id));
     node.handle = raft_actor{};
+    end_feed_reads(id);
     if (std::ranges::all_of(nodes_, [](const auto& each) { return !each.second.handle; }))
       caf::anon_send_exit(std::exchange(timer_, {}), caf::exit_reason::user_shutdown);
     core_.tick(now());
@@ -307,6 +323,17 @@ private:
     return take(writes_, write, {route_key(write.key), bytes}, bytes + write.payloads.size() * sizeof(std::uint64_t));
   }
 
+  caf::result<worker_result> on_worker_request(worker_request& asked) {
+    if (asked.partition ? *asked.partition == system_partition : !asked.key)
+      return refused_call<worker_result>(status::invalid_argument,
+                                         "the request names neither a key nor a partition of the application: set its "
+                                         "key, for example .key = \"orders/17\", or its partition");
+    if (asked.timeout.count() == 0)
+      asked.timeout = client_query{}.timeout;
+    auto bytes = request_bytes + asked.name.size() + asked.payload.size();
+    return take(tasks_, asked, {asked.key.hash(), bytes, false, read_policy::leader, true, asked.partition}, bytes);
+  }
+
   /// `message_bytes` is the size that counts for `request_bytes_max`.
   template <class Request, class Result>
   caf::result<Result> take(open_calls<Request, Result>& open, Request& what, const client_request& wanted,
@@ -318,14 +345,15 @@ private:
                                                                + std::to_string(config_.request_bytes_max)
                                                                + ": divide it");
     core_.tick(now());
-    auto number = core_.add(wanted, now() + duration{std::clamp(what.timeout, milliseconds{0}, timeout_max)});
+    auto deadline = now() + duration{std::clamp(what.timeout, milliseconds{0}, timeout_max)};
+    auto number = core_.add(wanted, deadline);
     if (!number)
       return refused_call<Result>(status::proposal_queue_full,
                                   "too many requests of this client are open; wait for answers (open_requests_max is "
                                     + std::to_string(config_.open_requests_max) + ", open_bytes_max is "
                                     + std::to_string(config_.open_bytes_max) + ")");
     auto promise = make_response_promise<caf::typed_response_promise<Result>>();
-    open.emplace(number, open_call<Request, Result>{std::move(what), wanted.key_hash, promise});
+    open.emplace(number, open_call<Request, Result>{std::move(what), wanted.key_hash, promise, deadline});
     go_on();
     return promise;
   }
@@ -335,8 +363,51 @@ private:
     for (auto& [number, each] : std::exchange(open, {}))
       each.promise.deliver(
         each.was_sent ? refused_call<Result>(status::replication_failed,
-                                             "the client has ended, so it is unknown whether the write was applied")
+                                             "the client has ended, so it is unknown whether the request was applied")
                       : refused_call<Result>(status::stopping, "the client has ended"));
+  }
+
+  // -- feeds --------------------------------------------------------------------------------------------------------
+
+  /// Passes the read of a feed to a connected node, which may pass it on. Nodes with a replica come first.
+  caf::result<applied_page> on_feed_read(read_applied read) {
+    const auto* partition = core_.map() ? core_.map()->find(read.from.partition) : nullptr;
+    std::vector<std::tuple<bool, bool, node_id>> order;
+    std::string problems;
+    for (const auto& [id, node] : nodes_)
+      if (node.handle)
+        order.emplace_back(partition != nullptr && !partition->placement.hosts(id), node.address.port != 0, id);
+      else if (!node.problem.empty())
+        problems += "; " + name_of(id) + ": " + node.problem;
+    if (order.empty())
+      return applied_page{status::replication_failed, {}, "the client is connected to no node" + problems};
+    std::ranges::sort(order);
+    auto node = std::get<node_id>(order[read.turn % order.size()]);
+    read.turn /= order.size();
+    auto number = ++last_feed_read_;
+    feed_reads_.emplace(number, std::pair{node, make_response_promise<caf::typed_response_promise<applied_page>>()});
+    auto answered = [=, this](cafx::message_content* answer, const caf::error& why) {
+      auto page = answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt;
+      if (!page)
+        page = applied_page{
+          status::replication_failed, {}, name_of(node) + " did not answer: " + cafx::describe(system(), why)};
+      if (auto open = feed_reads_.extract(number); !open.empty())
+        open.mapped().second.deliver(std::move(*page));
+    };
+    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(nodes_.at(node).handle), caf::make_message(read),
+                         answered, applied_wait + std::chrono::seconds{2});
+    return caf::delegated<applied_page>{};
+  }
+
+  /// CAF does not answer the requests on a lost connection. Node 0: all nodes.
+  void end_feed_reads(node_id node) {
+    for (auto next = feed_reads_.begin(); next != feed_reads_.end();)
+      if (auto& [asked, promise] = next->second; node && asked != node) {
+        ++next;
+      } else {
+        promise.deliver(applied_page{status::replication_failed, {}, name_of(asked) + " is disconnected"});
+        next = feed_reads_.erase(next);
+      }
   }
 
   // -- outputs of the core ------------------------------------------------------------------------------------------
@@ -357,20 +428,30 @@ private:
       write->second.was_sent = true;
       propose message{order.partition, write->second.what.type, write->second.what.payloads};
       message.forward = order.forwards;
-      message.key_hash = write->second.key_hash;
+      message.key = request_key::of_hash(write->second.key_hash);
       message.client = order.session.client;
       message.sequence = order.session.sequence;
+      message.not_before = write->second.what.not_before;
       ask(order, std::move(message), writes_);
     } else if (auto read = reads_.find(order.request); read != reads_.end()) {
       read_barrier message{order.partition, read->second.what.policy};
-      message.key_hash = read->second.key_hash;
+      message.key = request_key::of_hash(read->second.key_hash);
       message.forward = order.forwards;
       ask(order, message, reads_);
     } else if (auto asked = queries_.find(order.request); asked != queries_.end()) {
       query message{order.partition, asked->second.what.payload, asked->second.what.policy};
       message.forward = order.forwards;
-      message.key_hash = asked->second.key_hash;
+      message.key = request_key::of_hash(asked->second.key_hash);
       ask(order, std::move(message), queries_);
+    } else if (auto task = tasks_.find(order.request); task != tasks_.end()) {
+      task->second.was_sent = true;
+      auto message = task->second.what;
+      message.partition = order.partition;
+      message.forward = order.forwards;
+      // A node that forwards the request should tell its last refusal before the client gives up.
+      auto rest = std::chrono::duration_cast<milliseconds>(task->second.deadline - now());
+      message.timeout = order.forwards ? std::max(rest * 9 / 10, milliseconds{1}) : milliseconds{0};
+      ask(order, std::move(message), tasks_);
     }
   }
 
@@ -462,7 +543,7 @@ private:
           end.reason += "; " + name_of(id) + ": " + node.problem;
     if (auto write = writes_.extract(end.request); !write.empty()) {
       auto& last = write.mapped().last;
-      if (end.code != status::success)
+      if (!is_machine_result(end.code))
         last = {end.code, {}, {}, last.leader, std::move(end.reason)};
       write.mapped().promise.deliver(client_write_result{end.partition, std::move(last), end.attempts});
     } else if (auto read = reads_.extract(end.request); !read.empty()) {
@@ -475,6 +556,11 @@ private:
       if (end.code != status::success)
         last = refused_call<client_query_result>(end.code, std::move(end.reason)).result;
       asked.mapped().promise.deliver(client_query_result{end.partition, std::move(last)});
+    } else if (auto task = tasks_.extract(end.request); !task.empty()) {
+      auto& last = task.mapped().last;
+      if (end.code != status::success)
+        last = {end.code, {}, last.leader, std::move(end.reason)};
+      task.mapped().promise.deliver(std::move(last));
     }
   }
 
@@ -489,10 +575,13 @@ private:
   open_calls<client_write, client_write_result> writes_;
   open_calls<client_read, client_read_result> reads_;
   open_calls<client_query, client_query_result> queries_;
+  open_calls<worker_request, worker_result> tasks_;
   roster_timer timer_;            ///< Null while no node is connected.
   roster_version roster_version_; ///< Newest known one.
   node_id roster_node_;           ///< Node that was last asked for the roster.
   bool ticks_ = false;
+  std::map<std::uint64_t, std::pair<node_id, caf::typed_response_promise<applied_page>>> feed_reads_;
+  std::uint64_t last_feed_read_ = 0;
 };
 
 result<done> check(const client_config& config) {

@@ -81,25 +81,25 @@ void client_core::answered(request_number number, std::uint64_t attempt, const n
     return;
   auto& request = at->second;
   if (!request.node || request.attempt != attempt) {
-    // A late success of an earlier attempt ends a write, because all attempts are the same write. A late read does not
+    // A late result of an earlier attempt ends a write, because all attempts are the same write. A late read does not
     // count.
-    if (verdict.code == status::success)
+    if (is_machine_result(verdict.code))
       avoided_.erase(request.silent); // it was only slow
-    if (verdict.code == status::success && request.what.is_write)
-      succeeded(at, request.node);
+    if (is_machine_result(verdict.code) && request.what.is_write)
+      end(at, verdict.code, verdict.reason, request.node);
     return pump();
   }
   auto node = request.node;
   end_attempt(number, request);
   auto& queue = queues_[*request.partition];
   queue.forwards = verdict.leader && verdict.leader != node && !is_usable(verdict.leader);
-  if (verdict.code == status::success) {
+  if (is_machine_result(verdict.code)) {
     avoided_.erase(node);
     queue.failures = 0;
     queue.not_before = time_point{};
     if (queue.leader == node)
       queue.is_confirmed = true;
-    succeeded(at, node);
+    end(at, verdict.code, verdict.reason, node);
   } else if (auto what = retry_of(verdict.code); what == retry::never || is_last_word(verdict, request.is_unknown)) {
     end(at, verdict.code, verdict.reason);
   } else if (what == retry::new_session) {
@@ -115,13 +115,16 @@ void client_core::tick(time_point now) {
   now_ = std::max(now_, now);
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_)
     end_late(requests_.find(deadlines_.begin()->second));
+  while (!paused_.empty() && paused_.begin()->first <= now_)
+    if (auto at = requests_.find(paused_.extract(paused_.begin()).value().second); at != requests_.end())
+      route(at->first, at->second);
   if (now_ >= next_look_) {
     next_look_ = now_ + options_.attempt_timeout / 8;
     // A node that hangs keeps its connections, so only its silence shows the failure.
     auto before = now_ - options_.attempt_timeout;
     std::erase_if(avoided_, [this](const auto& each) { return each.second <= now_; });
     for (auto& [number, request] : requests_)
-      if (request.node && now_ - request.sent >= patience_for(request)) {
+      if (request.node && !request.what.is_for_worker && now_ - request.sent >= patience_for(request)) {
         avoided_[request.node] = now_ + options_.avoid_time;
         request.silent = request.node;
         ++request.silences;
@@ -193,7 +196,9 @@ void client_core::map_answered(node_id node, const std::shared_ptr<const partiti
       }
       route(number, at->second);
       if (!at->second.partition)
-        end(at, status::unknown_partition, "no partition owns the key");
+        end(at, status::unknown_partition,
+            request.what.partition ? "there is no partition " + to_string(*request.what.partition)
+                                   : "no partition owns the key");
     }
   wants_map_ = !map_ || !unrouted_.empty();
   pump();
@@ -218,7 +223,12 @@ void client_core::route_again() {
 
 /// Puts a request into the queue of its key's partition.
 void client_core::route(request_number number, open_request& request) {
-  request.partition = map_ ? routes_.find(request.what.key_hash) : std::nullopt;
+  if (const auto& named = request.what.partition) {
+    const auto* known = map_ ? map_->find(*named) : nullptr;
+    request.partition = known != nullptr && known->state != partition_state::removed ? named : std::nullopt;
+  } else {
+    request.partition = map_ ? routes_.find(request.what.key_hash) : std::nullopt;
+  }
   if (request.partition)
     return enqueue(number, request, false);
   unrouted_.insert(number);
@@ -245,10 +255,17 @@ node_id client_core::next_node() {
 }
 
 /// Rotates through the nodes that host the partition, or through all nodes if none of these is usable.
-node_id client_core::next_host(partition_id partition) {
+/// A read-only member is no choice for a leader, and none for reads until it has caught up.
+node_id client_core::next_host(partition_id partition, bool may_lead) {
   const auto* known = map_ ? map_->find(partition) : nullptr;
+  auto serves = [&](node_id node) {
+    const auto* member = map_ ? map_->roster.find(node) : nullptr;
+    if (member != nullptr && member->read_only)
+      return !may_lead && member->role == member_role::read_only;
+    return known == nullptr || known->placement.hosts(node);
+  };
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (auto node = next_node(); is_usable(node) && (known == nullptr || known->placement.hosts(node)))
+    if (auto node = next_node(); is_usable(node) && serves(node))
       return node;
   return next_node();
 }
@@ -256,9 +273,9 @@ node_id client_core::next_host(partition_id partition) {
 /// Prefers hosts in this process.
 node_id client_core::next_local_host(partition_id partition) {
   for (std::size_t i = 0; i < nodes_.size(); ++i)
-    if (auto node = next_host(partition); nodes_.at(node))
+    if (auto node = next_host(partition, false); nodes_.at(node))
       return node;
-  return next_host(partition);
+  return next_host(partition, false);
 }
 
 /// Returns the node for a request; unset if the request must wait.
@@ -269,7 +286,7 @@ std::optional<node_id> client_core::target(partition_queue& queue, request_numbe
     return next_local_host(*request.partition);
   if (!queue.leader || !nodes_.contains(queue.leader))
     forget_leader(queue, next_host(*request.partition));
-  if (!queue.is_confirmed) {
+  if (!queue.is_confirmed && !request.what.is_for_worker) {
     if (queue.probe)
       return std::nullopt;
     queue.probe = number;
@@ -310,7 +327,7 @@ bool client_core::send(partition_id id, partition_queue& queue, request_number n
   request.node = *node;
   request.sent = now_;
   ++request.attempt;
-  ++queue.in_flight;
+  queue.in_flight += request.what.is_for_worker ? 0 : 1;
   sends_.push_back({number, request.attempt, request.node, id, request.session, queue.forwards});
   return true;
 }
@@ -324,17 +341,12 @@ void client_core::drop_ended(std::deque<request_number>& numbers) const {
 // -- answers ------------------------------------------------------------------------------------------------------
 
 void client_core::end_attempt(request_number number, open_request& request) {
-  if (!request.node)
+  if (!std::exchange(request.node, {}) || request.what.is_for_worker)
     return;
-  request.node = {};
   auto& queue = queues_.at(*request.partition);
   --queue.in_flight;
   if (queue.probe == number)
     queue.probe = {};
-}
-
-void client_core::succeeded(request_map::iterator at, node_id node) {
-  end(at, status::success, {}, node);
 }
 
 /// Gives up the running attempt without an answer.
@@ -349,6 +361,8 @@ void client_core::failed(request_number number, open_request& request, node_id n
   request.trouble = verdict;
   auto is_leader_new = verdict.leader && !nodes_.contains(verdict.leader); // the roster has its address
   wants_map_ = wants_map_ || verdict.code == status::not_hosted || is_leader_new;
+  if (request.what.is_for_worker && holds_back(number, request))
+    return;
   if (what == retry::only_with_session && request.what.is_write) {
     request.is_unknown = true;
     request.unknown_at = request.partition;
@@ -374,6 +388,22 @@ void client_core::failed(request_number number, open_request& request, node_id n
     queue.not_before = now_ + options_.backoff_min;
   }
   enqueue(number, request, true);
+}
+
+/// True if a request to a worker ends with the next tick, or pauses. Callers may be iterating over the requests.
+bool client_core::holds_back(request_number number, open_request& request) {
+  auto code = request.trouble.code;
+  if (outcome(code) == proposal_outcome::unknown || (code == status::partition_moved && request.what.partition)) {
+    deadlines_.erase({request.deadline, number});
+    request.deadline = now_;
+    deadlines_.emplace(now_, number);
+    return true;
+  }
+  if (code != status::no_worker && retry_of(code) != retry::after_pause)
+    return false;
+  auto pause = options_.backoff_min * (1 << std::min<std::uint64_t>(request.attempt, 16));
+  paused_.emplace(now_ + std::min(pause, options_.backoff_max), number);
+  return true;
 }
 
 /// Only the first refusal by a former leader counts.
@@ -448,6 +478,12 @@ void client_core::end(request_map::iterator at, status code, std::string reason,
 
 void client_core::end_late(request_map::iterator at) {
   auto& request = at->second;
+  if (request.node && request.what.is_for_worker) { // the node may hang, and no repetition finds that out
+    if (now_ - request.sent >= options_.attempt_timeout)
+      avoided_[request.node] = now_ + options_.avoid_time;
+    if (auto& queue = queues_[*request.partition]; queue.leader == request.node)
+      forget_leader(queue);
+  }
   if (request.is_unknown || (request.node && request.what.is_write))
     return end(at, status::proposal_timeout, "no answer in time, so it is unknown whether the write was applied");
   if (request.node)

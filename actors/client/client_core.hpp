@@ -16,6 +16,9 @@
 ///  - The node names a leader without a connection, or one that was silent: ask another node to forward the requests.
 ///  - `session_expired`: use a new session if no earlier attempt may have been applied. Otherwise the request fails.
 ///  - The request is invalid (`invalid_argument`, `payload_too_large`, `unauthorized`): it fails.
+///
+/// A request to a worker is never repeated after an unknown outcome. The worker may be slow or missing, so the request
+/// takes no place of the partition's other requests, and pauses by itself.
 #pragma once
 
 #include <cstddef>
@@ -60,7 +63,9 @@ struct client_request {
   std::uint32_t key_hash = 0;
   std::size_t bytes = 0;
   bool is_write = true;
-  read_policy policy = read_policy::leader; ///< For reads.
+  read_policy policy = read_policy::leader;   ///< For reads.
+  bool is_for_worker = false;                 ///< True for a `worker_request`, which is no write.
+  std::optional<partition_id> partition = {}; ///< Partition that it names. Unset: the owner of the key.
 };
 
 struct client_send {
@@ -73,6 +78,11 @@ struct client_send {
 
   friend bool operator==(const client_send&, const client_send&) = default;
 };
+
+/// True if the request has reached the state machine, whatever its result.
+inline bool is_machine_result(status code) noexcept {
+  return code == status::success || code == status::refused || code == status::result_lost;
+}
 
 /// Answer of a node.
 struct node_verdict {
@@ -180,7 +190,7 @@ private:
   [[nodiscard]] duration patience_for(const open_request& request) const;
   [[nodiscard]] std::uint64_t clock() const noexcept;
   node_id next_node();
-  node_id next_host(partition_id partition);
+  node_id next_host(partition_id partition, bool may_lead = true);
   node_id next_local_host(partition_id partition);
 
   void pump();
@@ -188,13 +198,13 @@ private:
   bool send(partition_id id, partition_queue& queue, request_number number);
   void drop_ended(std::deque<request_number>& numbers) const;
 
-  void succeeded(request_map::iterator at, node_id node);
   void abandon(request_number number, open_request& request, const node_verdict& verdict);
   void failed(request_number number, open_request& request, node_id node, const node_verdict& verdict);
   void not_leading(partition_queue& queue, node_id node, node_id hint);
   void forget_leader(partition_queue& queue, node_id next = {});
   void leave(partition_queue& queue, node_id node);
   void back_off(partition_queue& queue);
+  bool holds_back(request_number number, open_request& request);
   void expired(request_map::iterator at);
   void end(request_map::iterator at, status code, std::string reason, node_id node = {});
   void end_late(request_map::iterator at);
@@ -220,6 +230,7 @@ private:
   std::size_t open_bytes_ = 0;
   std::set<std::pair<time_point, request_number>> deadlines_;
   std::set<request_number> unrouted_;
+  std::set<std::pair<time_point, request_number>> paused_; ///< Requests to workers, with the ends of their pauses.
   std::map<partition_id, partition_queue> queues_;
   std::vector<client_send> sends_;
   std::vector<client_end> ends_;

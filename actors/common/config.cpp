@@ -63,6 +63,9 @@ constexpr setting_info cluster[] = {
   {MEMBER(cluster_id), {1, 64}, "Name of the cluster. Nodes of another cluster are refused."},
   {MEMBER(initial_members), any, "All first members of a new cluster: name@host:port,... Empty: only this node."},
   {MEMBER(join), any, "Members of an existing cluster that the node joins: name@host:port,..."},
+  {MEMBER(read_only), any,
+   "True if a node that joins has all entries and answers reads, but never votes or leads. It is fixed at the first "
+   "start."},
   {MEMBER(initial_partitions), partition_count,
    "Partitions of a new cluster besides partition 0. The first leader's value applies."},
   {MEMBER(replication_factor),

@@ -31,6 +31,7 @@ constexpr std::string_view finding_names[] = {
   "replica_behind",
   "operation_stalled",
   "compaction_stalled",
+  "worker_failing",
   "disk_near_limit",
   "sessions_near_limit",
   "descriptors_near_limit",

@@ -12,6 +12,12 @@ constexpr std::uint8_t varint_more = 0x80;
 /// Flag in the kind byte of an entry with an origin.
 constexpr std::uint8_t has_origin = 0x80;
 
+/// The same for an entry with a key hash.
+constexpr std::uint8_t has_key = 0x40;
+
+/// The same for an entry with a steady time.
+constexpr std::uint8_t has_steady_time = 0x20;
+
 constexpr std::size_t varint_bytes_max = 10;
 
 } // namespace
@@ -40,9 +46,15 @@ void byte_writer::put_bytes(std::string_view x) {
 void byte_writer::put(const entry& x) {
   (*this)(x.index, x.term, x.time);
   auto kind = static_cast<std::uint8_t>(x.kind);
-  put_byte(x.origin.client ? kind | has_origin : kind);
+  auto steady = static_cast<std::uint64_t>(x.steady_time.count());
+  put_byte(kind | (x.origin.client ? has_origin : 0) | (x.key_hash != any_key ? has_key : 0)
+           | (steady != 0 ? has_steady_time : 0));
   if (x.origin.client)
     (*this)(x.origin.client, x.origin.sequence);
+  if (x.key_hash != any_key)
+    put_varint(x.key_hash);
+  if (steady != 0)
+    put_varint(steady);
   (*this)(x.type, x.payload);
 }
 
@@ -107,11 +119,17 @@ entry byte_reader::get_entry() {
   entry into;
   (*this)(into.index, into.term, into.time);
   auto flagged_kind = get_byte();
-  into.kind = static_cast<entry_kind>(flagged_kind & ~has_origin);
+  into.kind = static_cast<entry_kind>(flagged_kind & ~(has_origin | has_key | has_steady_time));
   if ((flagged_kind & has_origin) != 0) {
     (*this)(into.origin.client, into.origin.sequence);
     if (!into.origin.client)
       fail(); // each entry has only one valid encoding
+  }
+  if ((flagged_kind & has_key) != 0)
+    number(into.key_hash, key_hash_max);
+  if ((flagged_kind & has_steady_time) != 0) {
+    number(into.steady_time, steady_time_max.count());
+    require(into.steady_time.count() != 0);
   }
   text(into.type, 255);
   into.payload = get_bytes();

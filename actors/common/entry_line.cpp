@@ -49,6 +49,10 @@ std::string to_line(const entry& from) {
     result["client"] = to_string(from.origin.client);
     result["sequence"] = from.origin.sequence;
   }
+  if (from.key_hash != any_key)
+    result["key_hash"] = from.key_hash;
+  if (from.steady_time.count() != 0)
+    result["steady_us"] = from.steady_time.count();
   try {
     return result.dump() + "\n";
   } catch (const nlohmann::json::exception&) { // the type is not UTF-8
@@ -91,6 +95,14 @@ result<entry> parse_entry_line(std::string_view line) {
     result.type = from.contains("type") ? from["type"].get<std::string>() : base64_field(from, "type_base64");
     result.payload = bytes{base64_field(from, "payload_base64")};
     result.origin = {client_id{number_field(from, "client")}, number_field(from, "sequence")};
+    auto key_hash = from.contains("key_hash") ? number_field(from, "key_hash") : any_key;
+    if (from.contains("key_hash") && key_hash > key_hash_max)
+      return invalid_argument("the key hash of the entry is above " + std::to_string(key_hash_max));
+    result.key_hash = static_cast<std::uint32_t>(key_hash);
+    auto steady = number_field(from, "steady_us");
+    if (steady > static_cast<std::uint64_t>(steady_time_max.count()))
+      return invalid_argument("the steady time of the entry is above " + std::to_string(steady_time_max.count()));
+    result.steady_time = duration{steady};
     return result;
   } catch (const std::exception& e) {
     return invalid_argument("the line is not an entry in JSON: " + std::string{e.what()}.substr(0, 200));

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "kommander/entry.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 

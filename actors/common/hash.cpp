@@ -14,6 +14,10 @@ std::uint32_t hash32(std::string_view key) noexcept {
   return XXH32(key.data(), key.size(), 0);
 }
 
+std::uint64_t record_digest(std::string_view key, std::string_view value) noexcept {
+  return XXH64(value.data(), value.size(), hash64(key));
+}
+
 std::uint32_t static_hash(std::string_view key, std::uint32_t buckets) noexcept {
   return buckets == 0 ? 0 : static_cast<std::uint32_t>(hash64(key) % buckets);
 }

@@ -32,6 +32,9 @@ inline constexpr const char* first_members_key = "members";
 /// Value for a node that is not one of the first members of its cluster.
 inline constexpr std::string_view joined_later = "none";
 
+/// Metadata key that has a value if the node is a read-only member. It is written before `first_members_key`.
+inline constexpr const char* read_only_key = "read_only";
+
 /// Returns the ids, separated by commas.
 inline std::string format_node_list(const std::vector<node_id>& ids) {
   std::string result;

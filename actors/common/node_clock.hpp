@@ -3,14 +3,17 @@
 ///
 /// It follows the steady clock, from the latest ticket of any log on this node. Wall clocks count only at the election
 /// of a leader, see voter_clocks.hpp. A wall clock that jumps, or is wrong on a minority of the nodes, changes nothing.
-/// If a log is ahead of all wall clocks, its time still advances, so its timeouts end.
+/// It never goes back, but it may jump ahead. So durations use the steady time instead, see stopwatch.hpp.
 #pragma once
 
 #include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <optional>
+#include <string>
 
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -47,6 +50,17 @@ public:
   void advance(std::uint64_t milliseconds, time_point now) noexcept {
     if (milliseconds <= hlc_timestamp::milliseconds_max && milliseconds > steady(now))
       raise(ahead_, milliseconds - steady(now));
+  }
+
+  /// Returns the error for a time of the application that is too far ahead for `observe`. `wall`: milliseconds since 1970.
+  [[nodiscard]] std::optional<failure> refuse(const hlc_timestamp& time, std::uint64_t wall, time_point now) const {
+    auto present = std::max(milliseconds(now), wall);
+    auto most = std::min(present + static_cast<std::uint64_t>(clock_lead_max.count()), hlc_timestamp::milliseconds_max);
+    if (time.milliseconds() <= most)
+      return std::nullopt;
+    return invalid_argument(
+      "the time " + to_string(time) + " is ahead of this node's clock, which shows " + std::to_string(present)
+      + " ms, by more than an hour; pass only timestamps of this cluster, and check the wall clocks of the nodes");
   }
 
 private:

@@ -57,7 +57,7 @@ private:
 };
 
 struct node_counters {
-  std::array<event_counter, 3> proposals; ///< Entries by `proposal_outcome`.
+  std::array<event_counter, 4> proposals; ///< Entries by `proposal_outcome`.
   time_histogram commits;                 ///< From the proposal to the answer.
   time_histogram applies;                 ///< From a message to the state machine to its answer.
   event_counter elections;                ///< Campaigns of this node, because it heard no leader.

@@ -56,7 +56,8 @@ bool partition_placement::votes(node_id id) const noexcept {
 }
 
 bool partition_placement::hosts(node_id id) const noexcept {
-  return !is_placed() || std::ranges::binary_search(replicas, id) || std::ranges::binary_search(former, id);
+  return !is_placed() || std::ranges::binary_search(replicas, id) || std::ranges::binary_search(former, id)
+         || std::ranges::binary_search(read_only, id);
 }
 
 std::string_view to_string(member_role role) noexcept {
@@ -64,6 +65,7 @@ std::string_view to_string(member_role role) noexcept {
     case member_role::learner: return "learner";
     case member_role::voter: return "voter";
     case member_role::leaving: return "leaving";
+    case member_role::read_only: return "read_only";
   }
   return "invalid";
 }
@@ -82,7 +84,7 @@ std::string_view to_string(join_phase phase) noexcept {
   switch (phase) {
     case join_phase::asking: return "asking";
     case join_phase::catching_up: return "catching up";
-    case join_phase::voter: return "voter";
+    case join_phase::joined: return "joined";
   }
   return "invalid";
 }
@@ -103,6 +105,19 @@ std::vector<node_id> cluster_roster::in_maintenance() const {
     if (member.maintenance)
       result.push_back(member.id);
   return result;
+}
+
+std::vector<node_id> cluster_roster::read_only_members() const {
+  std::vector<node_id> result;
+  for (const auto& member : members)
+    if (member.read_only && member.role != member_role::leaving)
+      result.push_back(member.id);
+  return result;
+}
+
+bool cluster_roster::is_read_only(node_id id) const noexcept {
+  const auto* member = find(id);
+  return member != nullptr && member->read_only;
 }
 
 std::vector<node_id> cluster_roster::in_role(member_role role) const {
@@ -156,7 +171,8 @@ std::vector<node_id> without_disks(std::vector<node_id> ids) {
 
 partition_map without_disks(partition_map map) {
   for (auto& partition : map.partitions)
-    for (auto* ids : {&partition.placement.replicas, &partition.placement.former, &partition.initial_voters})
+    for (auto* ids : {&partition.placement.replicas, &partition.placement.former, &partition.placement.read_only,
+                      &partition.initial_voters})
       *ids = without_disks(std::move(*ids));
   auto& members = map.roster.members;
   for (auto& member : members)

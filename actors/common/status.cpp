@@ -45,6 +45,13 @@ status_row row_of(status code) noexcept {
     case status::session_expired: return {"session_expired", retry::new_session};
     case status::transfer_in_progress: return {"transfer_in_progress", retry::same_node};
     case status::disk_full: return {"disk_full", retry::after_change};
+    case status::refused: return {"refused", retry::never};
+    case status::result_lost: return {"result_lost", retry::never};
+    case status::no_worker: return {"no_worker", retry::same_node};
+    case status::worker_failed: return {"worker_failed", retry::never};
+    case status::term_changed: return {"term_changed", retry::never};
+    case status::partly_applied: return {"partly_applied", retry::only_with_session};
+    case status::unknown_fields: return {"unknown_fields", retry::see_reason};
   }
   return {"invalid", retry::only_with_session};
 }
@@ -66,7 +73,10 @@ retry retry_of(status code) noexcept {
 proposal_outcome outcome(status code) noexcept {
   if (code == status::success)
     return proposal_outcome::applied;
-  auto is_unknown = retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
+  if (code == status::refused)
+    return proposal_outcome::refused;
+  auto is_unknown = code == status::result_lost || code == status::worker_failed
+                    || retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
   return is_unknown ? proposal_outcome::unknown : proposal_outcome::not_applied;
 }
 

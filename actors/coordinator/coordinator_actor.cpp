@@ -125,6 +125,7 @@ public:
       [this](const change_partitions& change) { return on_change(change); },
       [this](const map_update& update) { on_map(update.map); },
       [this](const system_leadership& leadership) {
+        core_.begin_with_version(leadership.first_machine_version);
         tick_all();
         for (auto* each : duties_)
           each->leads(leadership.term);
@@ -401,8 +402,8 @@ private:
         if (auto found = new_disks_.find(id); found != new_disks_.end())
           found->second = now() + new_disk_interval;
         if (report.joined && report.leader == id && new_disks_.erase(id) > 0)
-          log_->info("the new disk of {} has replaced the old one: it has the data of all its partitions, and votes",
-                     name_of(id));
+          log_->info("the new disk of {} has replaced the old one: it has the data of all its partitions{}",
+                     name_of(id), core_.map()->roster.is_read_only(id) ? "" : ", and votes");
       };
       request(parts_.caller, caf::infinite, load_question{node}).then(answered, [answered](const caf::error&) {
         answered(load_report{});

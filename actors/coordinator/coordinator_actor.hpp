@@ -18,6 +18,7 @@ namespace kommander {
 /// Term in which this node leads partition 0 and is ready. Unset: it does not lead.
 struct system_leadership {
   std::optional<raft_term> term;
+  std::uint32_t first_machine_version = 1; ///< Version of the state machine for the first map, if there is none yet.
 };
 
 /// Sent to itself while a duty or a caller needs the time.

@@ -128,9 +128,10 @@ protected:
   }
 
   /// True if all members are live voters, and no operation is in progress. A member in maintenance may be down.
+  /// Read-only members do not count.
   [[nodiscard]] bool is_stable() const {
     auto is_live_voter = [this](const member_info& member) {
-      return member.role == member_role::voter && (member.maintenance || is_alive(member.id));
+      return member.read_only || (member.role == member_role::voter && (member.maintenance || is_alive(member.id)));
     };
     auto has_ended = [](const operation_info& operation) { return is_over(operation.phase); };
     return std::ranges::all_of(map_->roster.members, is_live_voter) && std::ranges::all_of(map_->operations, has_ended);
@@ -153,6 +154,11 @@ private:
   virtual void follow_map() {}
   virtual void follow_view() {}
 };
+
+/// True for a read-only member that has not caught up yet.
+inline bool joins_read_only(const member_info& member) {
+  return member.read_only && member.role == member_role::learner;
+}
 
 /// True if the report shows `id` as leader, or as a replica that misses at most `lag_max` entries.
 inline bool has_caught_up(const group_report& report, node_id id, std::uint64_t lag_max) {

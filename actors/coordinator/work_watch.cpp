@@ -33,6 +33,7 @@ std::string catch_up_meter::obstacle() const {
 
 void work_watch::forget() {
   groups_.clear();
+  watched_.clear();
   roles_.clear();
   roles_have_changed_ = false;
 }
@@ -49,6 +50,8 @@ void work_watch::follow_map() {
     roles_[member.id] = {member.role, now_};
     roles_have_changed_ = !is_first;
   }
+  auto watches = std::ranges::any_of(map_->roster.members, joins_read_only);
+  std::erase_if(watched_, [&](const auto& entry) { return !watches || map_->was_removed(entry.first); });
   std::erase_if(groups_, [this](const auto& entry) {
     const auto* partition = map_->find(entry.first);
     if (partition == nullptr || partition->state == partition_state::removed)
@@ -66,10 +69,19 @@ void work_watch::follow_map() {
   }
 }
 
+static std::string text_of(const group_report& refusal) {
+  return refusal.reason.empty() ? std::string{to_string(refusal.code)} : refusal.reason;
+}
+
 void work_watch::reported(const group_request& goal, const group_report& report) {
   const auto* partition = drives() ? map_->find(goal.partition) : nullptr;
   auto is_placed = partition != nullptr && partition->placement.is_placed();
   auto exists = partition != nullptr ? partition->state != partition_state::removed : drives() && !goal.partition;
+  if (exists && is_placed && !goal.has_goal) {
+    auto& watched = watched_[goal.partition];
+    watched.trouble = report.code == status::success ? "" : text_of(report);
+    return note_learners(watched, report.learners, report);
+  }
   if (!exists || (is_placed && (!groups_.contains(goal.partition) || goal.placed != partition->placement.version)))
     return;
   auto [found, is_new] = groups_.try_emplace(goal.partition);
@@ -79,7 +91,7 @@ void work_watch::reported(const group_request& goal, const group_report& report)
   asked.has_leader = report.code == status::success;
   asked.trouble.clear();
   if (!asked.has_leader)
-    asked.trouble = report.reason.empty() ? std::string{to_string(report.code)} : report.reason;
+    asked.trouble = text_of(report);
   else if (goal.has_goal && report.voters != goal.voters)
     asked.trouble = "its leader does not reach a majority of the new voters";
   else if (goal.has_goal && (!report.settled || report.learners != goal.learners))
@@ -88,8 +100,12 @@ void work_watch::reported(const group_request& goal, const group_report& report)
     return;
   if (!std::exchange(asked.was_reached, true))
     asked.moved_at = now_;
+  note_learners(asked, goal.learners, report);
+}
+
+void work_watch::note_learners(group& asked, const std::vector<node_id>& learners, const group_report& report) {
   for (const auto& peer : report.peers) {
-    if (!std::ranges::binary_search(goal.learners, peer.node))
+    if (!std::ranges::binary_search(learners, peer.node))
       continue;
     auto& node = asked.learners[peer.node];
     node.moved_at = node.meter.note(peer) ? now_ : node.moved_at;
@@ -112,7 +128,7 @@ work_watch::standstill work_watch::wait_in(partition_id id, const group& asked, 
   if (!asked.trouble.empty())
     result.cause = where + " does not change its members: " + asked.trouble;
   for (const auto& [node, state] : asked.learners) {
-    if (only ? node != only : !asked.is_placed) // only a move waits for its learners
+    if (only ? node != only : !asked.is_placed || map_->roster.is_read_only(node)) // only a move waits for its learners
       continue;
     standstill wait{state.moved_at, id, node};
     if (!state.is_close)
@@ -129,6 +145,9 @@ work_watch::standstill work_watch::wait_of_learner(const member_info& member) co
     result.cause = "the node does not answer. Start it, or remove it";
   for (const auto& [id, asked] : groups_)
     if (!asked.is_placed)
+      result.add(wait_in(id, asked, member.id));
+  if (member.read_only)
+    for (const auto& [id, asked] : watched_)
       result.add(wait_in(id, asked, member.id));
   result.add({{}, {}, {}, "it must stay within learner_promotion_lag for learner_promotion_stable_window"});
   return result;
@@ -182,7 +201,7 @@ std::optional<stalled_work> work_watch::work_of(node_id node) const {
 std::vector<stalled_work> work_watch::open_work() const {
   std::vector<stalled_work> result;
   for (const auto& [id, role] : roles_)
-    if (role.first != member_role::voter)
+    if (role.first == member_role::learner || role.first == member_role::leaving)
       result.push_back(*work_of(id));
   auto only_voters = result.empty();
   for (const auto& [id, asked] : groups_) {

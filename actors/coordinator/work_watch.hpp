@@ -73,6 +73,8 @@ private:
   void follow_map() override;
   void pump() override {}
 
+  void note_learners(group& asked, const std::vector<node_id>& learners, const group_report& report);
+
   /// `only`: the learner of interest. 0: all.
   [[nodiscard]] standstill wait_in(partition_id id, const group& asked, node_id only) const;
   [[nodiscard]] standstill wait_of_learner(const member_info& member) const;
@@ -80,7 +82,8 @@ private:
   [[nodiscard]] stalled_work describe(work_kind kind, const std::string& subject, const standstill& wait) const;
 
   std::uint64_t promotion_lag_;
-  std::map<partition_id, group> groups_; ///< Groups that follow the roster, and those with moving replicas.
+  std::map<partition_id, group> groups_;  ///< Groups that follow the roster, and those with moving replicas.
+  std::map<partition_id, group> watched_; ///< Groups with their own placement, while a read-only member joins.
   std::map<node_id, std::pair<member_role, time_point>> roles_; ///< Role of each member, and its start.
   bool roles_have_changed_ = false;                             ///< True if this leader has seen another role.
   time_point settled_at_{};                                     ///< End of the last move of replicas.

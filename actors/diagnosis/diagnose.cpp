@@ -24,7 +24,7 @@ std::string own_obstacle(const cluster_view& view) {
   if (member == nullptr || member->role == member_role::leaving)
     return "this node leaves its cluster, or is no member of it";
   if (member->role == member_role::learner)
-    return "this node catches up, and does not vote yet";
+    return member->read_only ? "this node catches up" : "this node catches up, and does not vote yet";
   const auto* status = view.status_of(view.self());
   if (status != nullptr && status->superseded)
     return "this process runs on an old copy of its disk";

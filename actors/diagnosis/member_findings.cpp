@@ -27,6 +27,10 @@ void find_absence(const cluster_view& view, const member_info& member, finding_l
             name + " is in maintenance, so it takes no leaders. It "
               + (view.is_alive(member.id) ? "runs." : "is down."),
             "When the work is done: kommanderctl maintenance off " + name);
+  if (member.read_only
+      && (health == member_health::empty || (health == member_health::up && member.role == member_role::learner)))
+    return out.add(member_joining, member.id, name + " catches up as a read-only member.",
+                   "Wait. No other node waits for it.");
   if (health == member_health::empty)
     return out.add(member_empty, member.id, name + " runs with an empty disk, and does not vote yet.",
                    "Keep it running. It returns by itself when a majority of the voters runs with their disks. If most "
@@ -107,12 +111,34 @@ void find_in_process(const std::string& name, node_id node, const node_status& s
             "The certificate of " + name + (left < 0 ? " has expired." : " expires in " + rest + "."),
             "Replace its files, and send SIGHUP to the server. After the end, the node gets no new connection.");
   }
+  for (const auto& problem : status.worker_problems)
+    out.add(worker_failing, node, problem.partition, "{has|have} a problem on " + name + ": " + sentence(problem.text),
+            "Correct this cause in the application. The node starts a crashed worker again, after growing pauses.");
   for (const auto& work : status.stalled)
     if (work.stalled_for >= stall_time)
       out.add(operation_stalled, work.node,
               fmt::format("No progress for {} s: {}", work.stalled_for / std::chrono::seconds{1}, sentence(work.cause)),
               work.operation ? "Correct this cause, or end it: kommanderctl cancel " + to_string(work.operation)
                              : "Correct this cause. The work then continues by itself.");
+}
+
+/// Names the members that are behind the newest one in `which`. `what_they_have` gets the newest number.
+template <class Number>
+void find_upgrade(const cluster_view& view, Number member_info::*which, finding_list& out, auto what_they_have,
+                  const char* remedy) {
+  const auto& members = view.facts.map.roster.members;
+  Number newest = 0;
+  for (const auto& member : members)
+    newest = std::max(newest, member.*which);
+  std::vector<node_id> old_ones;
+  for (const auto& member : members)
+    if (member.*which < newest)
+      old_ones.push_back(member.id);
+  if (!old_ones.empty())
+    out.add(upgrade_in_progress, {},
+            "An upgrade is in progress: " + view.names_of(old_ones)
+              + (old_ones.size() == 1 ? " still has " : " still have ") + what_they_have(newest) + ".",
+            remedy);
 }
 
 void find_in_roster(const cluster_view& view, finding_list& out) {
@@ -133,18 +159,16 @@ void find_in_roster(const cluster_view& view, finding_list& out) {
       cluster_near_limit, {},
       fmt::format("The cluster has {} of at most {} partitions.", view.partitions.size(), map_state::partitions_max),
       "Merge or remove partitions. At the limit, none can be created or split.");
-  std::uint8_t newest = 0;
-  for (const auto& member : map.roster.members)
-    newest = std::max(newest, member.format);
-  std::vector<node_id> old_ones;
-  for (const auto& member : map.roster.members)
-    if (member.format < newest)
-      old_ones.push_back(member.id);
-  if (!old_ones.empty())
-    out.add(upgrade_in_progress, {},
-            "An upgrade is in progress: " + view.names_of(old_ones)
-              + (old_ones.size() == 1 ? " still has" : " still have") + " the older release.",
-            "Install the new release there. Its new features wait for that.");
+  find_upgrade(
+    view, &member_info::format, out, [](auto) { return std::string{"the older release"}; },
+    "Install the new release there. Its new features wait for that.");
+  find_upgrade(
+    view, &member_info::machine_version, out,
+    [&](auto newest) {
+      return fmt::format("a state machine below version {}, so the cluster stays at version {}", newest,
+                         map.machine_version);
+    },
+    "Start the new release of the application there. If such a member is lost, remove it.");
 }
 
 } // namespace

@@ -154,14 +154,18 @@ stall_cause cause_of(compaction_obstacle obstacle) {
 void find_in_replica(const cluster_view& view, node_id node, const partition_status& replica, finding_list& out) {
   auto id = replica.partition;
   auto where = "on " + view.name_of(node);
+  if (replica.reseeding)
+    return out.add(finding_code::replica_behind, node, id,
+                   where + " {is|are} in a reseed, and {waits|wait} for the leader's state.",
+                   "Wait for its end. A restart of this node ends it, and the replica then keeps its old state.");
   if (!replica.failure.empty())
     return out.add(finding_code::replica_stopped, node, id,
                    "{has|have} stopped " + where + ": " + without_number(replica.failure, id),
                    view.status_of(node)->disk_full
                      ? "Free space on its disk. It then continues by itself."
-                     : "If this names no other remedy: correct the cause, and start the node again. Empty its log and "
-                       "its state only if kommanderctl can-stop "
-                         + view.name_of(node) + " agrees.");
+                     : "If this names no other remedy: correct the cause, and start the node again. If other replicas "
+                       "work, take their state: kommanderctl reseed "
+                         + view.name_of(node) + " PARTITION");
   auto waits_for_room = view.status_of(node)->disk_full;
   if (replica.load.disk_stalled && !waits_for_room)
     out.add(finding_code::disk_slow, node, id, where + ": the disk is too slow, so the node avoids leadership.",

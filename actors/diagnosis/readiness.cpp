@@ -12,7 +12,7 @@ bool only_serves_cluster(const partition_status& replica) noexcept {
 }
 
 /// Returns why the log of a replica does not count. Empty: it counts, if it has the entries.
-std::string defect_of(const partition_view& partition, const replica_view& replica) {
+std::string defect_of(const cluster_view& view, const partition_view& partition, const replica_view& replica) {
   if (partition.led != nullptr) {
     const auto& peers = partition.led->peers;
     if (std::ranges::count(peers, replica.node, &peer_status::peer) > 1)
@@ -25,7 +25,7 @@ std::string defect_of(const partition_view& partition, const replica_view& repli
     return {};
   if (replica.status->quarantined)
     return "may lack acknowledged entries, and does not vote";
-  return replica.status->votes ? "" : "does not vote yet";
+  return replica.status->votes || view.facts.map.roster.is_read_only(replica.node) ? "" : "does not vote yet";
 }
 
 /// Returns why a voter is no part of a caught-up majority. Empty: it is one.
@@ -38,7 +38,7 @@ std::string shortfall_of(const cluster_view& view, const partition_view& partiti
   const auto* status = replica->status;
   if (status != nullptr && !status->failure.empty() && !only_serves_cluster(*status))
     return "has a stopped state machine";
-  if (auto why = defect_of(partition, *replica); !why.empty())
+  if (auto why = defect_of(view, partition, *replica); !why.empty())
     return why;
   if (!partition.leader || replica->leader != partition.leader)
     return "follows no leader";
@@ -154,6 +154,8 @@ bool is_in_transit(const partition_view& partition, node_id node) {
   if (partition.info == nullptr || !partition.info->placement.is_placed())
     return false;
   const auto& placement = partition.info->placement;
+  if (std::ranges::count(placement.read_only, node) > 0)
+    return false;
   return std::ranges::count(placement.replicas, node) == 0
          || (placement.phase != placement_phase::settled && std::ranges::count(placement.former, node) == 0);
 }
@@ -177,7 +179,7 @@ std::string obstacle_of(const cluster_view& view, const partition_view& partitio
     return "accepts no proposals now: this node transfers its leadership, or has just been elected";
   if (status != nullptr && !status->restored)
     return "delivers the entries before the start of this node";
-  if (auto why = defect_of(partition, *replica); !why.empty())
+  if (auto why = defect_of(view, partition, *replica); !why.empty())
     return why;
   return partition.is_behind(node) ? "lacks " + std::to_string(partition.lag_of(node)) + " entries" : "";
 }

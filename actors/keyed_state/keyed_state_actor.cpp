@@ -37,8 +37,6 @@ void keyed_map::forget(const key_set& keys) {
 
 namespace {
 
-using keyed_machine = divisible_state_machine::extend_with<query_handler>::extend_with<drop_handler>;
-
 /// Returns the value, or throws, so that the partition stops with the reason.
 template <class T>
 T value_or_throw(result<T> from) {
@@ -55,6 +53,7 @@ struct partition_data {
   std::uint64_t fresh = 0;      ///< Number of entries since the last attempt to write the file.
   std::uint64_t file_bytes = 0; ///< Size of the data in the file.
   std::string arriving;         ///< Data of an unfinished import.
+  stored_results results = {};  ///< Results that the log may lack after a crash. Only with a folder.
 };
 
 class keyed_store {
@@ -69,28 +68,32 @@ public:
     own.state = make_(partition);
     own.cluster = question.cluster;
     if (options_.folder.empty())
-      return {};
+      return {{}, 0, 0, {}, stored_results{}};
     std::filesystem::create_directories(options_.folder);
     auto stored = value_or_throw(read_state_file(path_of(partition)));
     if (!stored)
-      return {{}, 0, 0, options_.folder};
+      return {{}, 0, 0, options_.folder, stored_results{}};
     own.file_bytes = stored->content.size();
     if (!load_pairs(*own.state, bytes{std::move(stored->content)}))
       throw std::runtime_error{path_of(partition) + " has damaged data"};
     own.index = own.stored = stored->index;
     own.cluster = stored->cluster;
-    return {own.stored, own.cluster, own.file_bytes, options_.folder};
+    own.results = std::move(stored->results);
+    return {own.stored, own.cluster, own.file_bytes, options_.folder, own.results};
   }
 
   applied apply(const apply_entries& committed) {
     auto& own = data_.at(committed.partition);
+    own.state->version_in_effect = committed.version;
     auto answer = apply_each(committed, [&own](const entry& next) {
       if (next.index <= own.index)
-        return;
+        return bytes{};       // an import has overtaken this message, and the library ignores the result
       own.index = next.index; // also for a refused entry
       ++own.fresh;
-      own.state->apply(next);
+      return own.state->apply(next);
     });
+    if (!options_.folder.empty())
+      own.results.add(answer.results, committed.results_kept);
     if (answer.stop)
       own.index = answer.stop->rest.front().index - 1;
     else
@@ -100,7 +103,9 @@ public:
   }
 
   machine_answer query(const machine_query& question) {
-    return {data_.at(question.partition).state->query(question.payload)};
+    auto& state = *data_.at(question.partition).state;
+    state.version_in_effect = question.version;
+    return {state.query(question.payload)};
   }
 
   // -- snapshots ------------------------------------------------------------------------------------------------------
@@ -129,7 +134,7 @@ public:
     auto arrived = make_(request.partition);
     if (!load_pairs(*arrived, bytes{std::exchange(own.arriving, {})}))
       return {false, "the data are damaged"};
-    partition_data next{std::move(arrived), request.index, {}, own.cluster, 0, 0, {}};
+    partition_data next{std::move(arrived), request.index, {}, own.cluster, 0, 0, {}, {request.index}};
     if (auto stored = store(request.partition, next); !stored)
       return {false, stored.error().message};
     own = std::move(next);
@@ -193,7 +198,8 @@ private:
       begin = std::stoul(std::string{cursor.view()});
     const auto& all = exports_.at(key);
     auto next = next_part(all, begin, bytes_max);
-    return {all.slice(begin, next.end - begin), bytes{std::to_string(next.end)}, next.last};
+    auto pairs = all.slice(begin, next.end - begin);
+    return {pairs, bytes{std::to_string(next.end)}, next.last, digest_of_pairs(pairs)};
   }
 
   applied stored_after(partition_id partition, partition_data& own) {
@@ -205,7 +211,7 @@ private:
   }
 
   kommander::result<done> store(partition_id partition, partition_data& own) {
-    stored_state content{own.index, own.cluster, pairs_of(*own.state, key_set{})};
+    stored_state content{own.index, own.cluster, pairs_of(*own.state, key_set{}), own.results};
     own.fresh = 0;
     auto written = write_state_file(path_of(partition), content);
     if (written) {
@@ -221,7 +227,8 @@ private:
   std::map<export_key, bytes> exports_;
 };
 
-keyed_machine::behavior_type machine(keyed_machine::pointer self, const std::shared_ptr<keyed_store>& store) {
+divisible_state_machine::behavior_type machine(divisible_state_machine::pointer self,
+                                               const std::shared_ptr<keyed_store>& store) {
   cafx::use_library_handlers(self);
   return {
     [=](const apply_entries& committed) { return store->apply(committed); },

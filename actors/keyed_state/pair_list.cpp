@@ -25,6 +25,15 @@ bool load_pairs(keyed_state& state, const bytes& pairs) {
   return in.complete();
 }
 
+std::uint64_t digest_of_pairs(const bytes& pairs) {
+  std::uint64_t sum = 0;
+  for (byte_reader in{pairs}; in.ok() && in.remaining() > 0;) {
+    auto key = in.get_view();
+    sum += record_digest(key, in.get_view());
+  }
+  return sum;
+}
+
 pair_part next_part(const bytes& pairs, std::size_t begin, std::size_t bytes_max) {
   byte_reader in{pairs.slice(begin, pairs.size() - std::min(begin, pairs.size()))};
   auto all = in.remaining();

@@ -15,6 +15,9 @@ std::string pairs_of(const keyed_state& state, const key_set& keys);
 /// Loads all pairs into `state`. Returns false if the data are damaged. The first pairs may then be loaded.
 bool load_pairs(keyed_state& state, const bytes& pairs);
 
+/// Returns the `state_chunk::digest` of whole pairs.
+std::uint64_t digest_of_pairs(const bytes& pairs);
+
 /// Part of a list that ends after a pair, so that it can be loaded by itself.
 struct pair_part {
   std::size_t end = 0; ///< Position of the next part.

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "kommander/result.hpp"
-#include "kommander/types.hpp"
+#include "kommander/entry.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 
@@ -14,6 +14,7 @@ struct stored_state {
   log_index index;           ///< The data include the entries up to this one.
   std::uint64_t cluster = 0; ///< Random id of the cluster. 0: not known.
   std::string content;       ///< Keys with their values; see `pair_list`.
+  stored_results results = {};
 };
 
 /// Replaces the file at once and durably. After a crash, it has the old content or the new one.

@@ -112,8 +112,10 @@ void helper_actors::start_member() {
   parts.options.zone = node_.config.zone;
   parts.options.name = node_.config.effective_node_name();
   parts.options.format = format_max();
+  parts.options.machine_version = node_.machine_version;
   if (node_.config.client_port != 0)
     parts.options.client = {node_.self.address.host, node_.config.client_port};
+  parts.options.read_only = node_.config.read_only;
   parts.options.joins = node_.first_members.empty();
   parts.options.unheard_max = 2 * std::chrono::duration_cast<duration>(node_.config.end_election_timeout);
   parts.caller = caller;
@@ -145,6 +147,8 @@ void helper_actors::start_swim() {
 void helper_actors::start_watchers() {
   diagnosis = spawn_diagnosis(node_.system(), node_.weak(), findings);
   feed = spawn_status_feed(node_.system(), node_.weak());
+  supervisor = spawn_supervisor(node_.system(), {node_.weak(), node_.links->describe(node_.self.id), shares_.lines,
+                                                 node_.config.proposal_timeout, node_.config.detached_wal_actors});
   ticker_ = node_.system().spawn(ticker, tick_interval(node_.config),
                                  std::shared_ptr<const awake_partitions>{shares_.awake}, node_.weak());
 }
@@ -159,6 +163,23 @@ void helper_actors::follow(const cluster_roster& roster) {
   node_.send(swim, swim_roster{roster.version.value(), bytes{std::move(content)}});
 }
 
+void helper_actors::follow(partition_id partition, const leadership* known) {
+  if (known != nullptr && known->serves) {
+    worker_scope scope{known->term, *known->serves};
+    if (std::exchange(scopes_[partition], scope) != scope)
+      node_.send(supervisor, scope_change{partition, scope});
+  } else if (scopes_.erase(partition) > 0) {
+    node_.send(supervisor, scope_change{partition, {}});
+  }
+}
+
+void helper_actors::follow(const leadership_core& leaders) {
+  for (auto next = scopes_.begin(); next != scopes_.end();) {
+    auto partition = next++->first;
+    follow(partition, leaders.find(partition));
+  }
+}
+
 void helper_actors::tick() {
   if (node_.now() - diagnosed_at_ < diagnosis_interval)
     return;
@@ -168,6 +189,8 @@ void helper_actors::tick() {
 
 void helper_actors::end_services() {
   node_.routes->set({});
+  if (!std::exchange(scopes_, {}).empty())
+    caf::anon_send(supervisor, end_workers{});
   if (auto finder = std::exchange(finder_, nullptr))
     finder->stop();
   node_.routes->set_calls_receiver({});
@@ -176,7 +199,7 @@ void helper_actors::end_services() {
 }
 
 void helper_actors::end_watchers() {
-  shut_down(ticker_, diagnosis, feed);
+  shut_down(ticker_, supervisor, diagnosis, feed);
 }
 
 } // namespace kommander

@@ -18,6 +18,7 @@ struct helper_handles {
   swim_actor swim;
   diagnosis_actor diagnosis;
   status_feed feed;
+  supervisor_actor supervisor;
   std::shared_ptr<finding_counts> findings = std::make_shared<finding_counts>(); ///< Written by `diagnosis`.
   std::map<node_id, std::string> founding_refusals;                              ///< See `founding_refused`.
 };
@@ -35,7 +36,7 @@ public:
   void start_founding();
   /// Starts the actors that need the members of the cluster.
   void start_services();
-  /// Starts the diagnosis, the feed of the status, and the ticker.
+  /// Starts the diagnosis, the feed of the status, the supervisor of workers, and the ticker.
   void start_watchers();
   /// Answers another first member of a cluster that may not exist yet.
   caf::result<founding_reply> on_founding_call(const founding_call& call);
@@ -43,6 +44,10 @@ public:
   void on_cluster_found(const cluster_found& found);
   /// Tells the failure detector.
   void follow(const cluster_roster& roster);
+  /// Tells the supervisor a change for the workers of a partition. `known` null: the partition has left this node.
+  void follow(partition_id partition, const leadership* known);
+  /// The same for all partitions with workers.
+  void follow(const leadership_core& leaders);
   void tick();
   /// Ends the actors that serve other nodes, and the routes to them and to the replicas.
   void end_services();
@@ -59,7 +64,8 @@ private:
   discovery_ptr finder_;
   founding_actor founding_; ///< Null if the cluster exists.
   ticker_actor ticker_;
-  time_point diagnosed_at_ = node_.now(); ///< Time of the last `diagnosis_tick`.
+  std::map<partition_id, worker_scope> scopes_; ///< Scopes that the supervisor knows.
+  time_point diagnosed_at_ = node_.now();       ///< Time of the last `diagnosis_tick`.
 };
 
 } // namespace kommander

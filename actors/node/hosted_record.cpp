@@ -9,7 +9,7 @@ void fields(Codec& codec, hosted_partition& partition) {
   auto has_promised = partition.kept.has_value();
   codec(partition.birth.id, partition.birth.created);
   codec.flags(partition.birth.routed, partition.birth.created_by_split, partition.ending, partition.away, has_promised);
-  codec(partition.birth.initial_range);
+  codec(partition.birth.initial_range, partition.birth.initial_machine_version);
   node_ids(codec, partition.birth.initial_voters, members_max);
   if (has_promised) {
     auto& promised = partition.kept ? *partition.kept : partition.kept.emplace();
@@ -34,6 +34,7 @@ partition_info birth_of(const partition_info& x) {
   birth.created_by_split = x.created_by_split;
   birth.initial_range = x.initial_range;
   birth.initial_voters = x.initial_voters;
+  birth.initial_machine_version = x.initial_machine_version;
   return birth;
 }
 

@@ -127,6 +127,15 @@ void hosting_core::ended(partition_id id) {
   drop_if_due(id, found->second);
 }
 
+bool hosting_core::start_again(partition_id id) {
+  auto found = slots_.find(id);
+  if (!wants(id) || found == slots_.end() || found->second.at != stage::ended || found->second.change > durable_)
+    return false;
+  found->second.at = stage::recovering;
+  orders_.recover.push_back(id);
+  return true;
+}
+
 void hosting_core::dropped(partition_id id) {
   const auto* now = map_ ? map_->find(id) : nullptr;
   auto& hosted = record_.partitions[id];

@@ -56,6 +56,9 @@ public:
 
   void dropped(partition_id id);
 
+  /// Orders another start of a partition that has ended, with its log. False if it leaves, runs, or has no stored record.
+  bool start_again(partition_id id);
+
   orders take_orders();
 
   /// Returns the newest map; null if there is none yet.

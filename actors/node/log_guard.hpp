@@ -8,7 +8,7 @@
 #include <string>
 
 #include "actors/node/hosted_record.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {

@@ -14,13 +14,18 @@ constexpr metric_info metrics[] = {
    "Findings of this node's diagnosis, by `code` and `severity`. More than 0: kommanderctl health shows the cause and "
    "the remedy."},
   {"kommander_build_info", "gauge", "Always 1. `version` is the release of the library."},
+  {"kommander_node_machine_version", "gauge", "Version of this node's state machine."},
+  {"kommander_cluster_machine_version", "gauge", "Version that all members have. 0: not known yet."},
+  {"kommander_partition_machine_version", "gauge",
+   "Version in effect, by `partition`. It follows that of the cluster."},
   {"kommander_disk_bytes", "gauge", "Size of the file system of the log. 0: unknown."},
   {"kommander_disk_free_bytes", "gauge", "Its free space. Falling: look at the next two, and at other files there."},
   {"kommander_log_bytes", "gauge",
    "Estimated size of the log, by `partition`. Always rising: the partition is not compacted."},
   {"kommander_state_bytes", "gauge", "Size of the state by `partition`, if the state machine reports it."},
   {"kommander_proposals_total", "counter",
-   "Entries proposed to the partitions that this node leads, by `outcome`: applied, not_applied or unknown. Many "
+   "Entries proposed to the partitions that this node leads, by `outcome`: applied, refused by the state machine, "
+   "not_applied or unknown. Many "
    "not_applied: the limits of the queues are reached, or callers use wrong arguments."},
   {"kommander_unanswered_forwards_total", "counter",
    "Requests at this node that no leader has answered in time. Rising: look for partitions without a leader."},
@@ -72,7 +77,8 @@ constexpr metric_info metrics[] = {
    "Largest number of entries that a follower lacks, over the partitions that this node leads, by `peer`. High: look "
    "at the disk and the network of that follower."},
   {"kommander_members", "gauge",
-   "Members of the cluster, by `state`: all or dead, as this node sees them. Start dead members again, or remove "
+   "Members of the cluster, by `state`: all, dead or read_only, as this node sees them. Start dead members again, or "
+   "remove "
    "them."},
   {"kommander_link_connected", "gauge",
    "1 if this node is connected to `peer`. 0: look at that node and at the firewalls."},
@@ -187,7 +193,12 @@ void write_health(sample_writer& out, const metric_sources& from) {
   out.one("kommander_disk_free_bytes", from.status.disk_free_bytes);
   auto sizes = from.status.resting;
   for (const auto& partition : from.status.partitions)
-    sizes.push_back({partition.partition, {}, partition.log_bytes, partition.state_bytes});
+    sizes.push_back({partition.partition, {}, partition.log_bytes, partition.state_bytes, partition.machine_version});
+  out.one("kommander_node_machine_version", from.status.machine_version);
+  out.one("kommander_cluster_machine_version", from.status.cluster_machine_version);
+  out.begin("kommander_partition_machine_version");
+  for (const auto& each : sizes)
+    out.add(each.machine_version, label("partition", to_string(each.partition)));
   out.begin("kommander_log_bytes");
   for (const auto& each : sizes)
     out.add(each.log_bytes, label("partition", to_string(each.partition)));
@@ -226,6 +237,7 @@ std::string metrics_text(const metric_sources& from) {
   out.add(counters.proposals[0].value(), label("outcome", "applied"));
   out.add(counters.proposals[1].value(), label("outcome", "not_applied"));
   out.add(counters.proposals[2].value(), label("outcome", "unknown"));
+  out.add(counters.proposals[3].value(), label("outcome", "refused"));
   out.one("kommander_unanswered_forwards_total", counters.unanswered_forwards.value());
   out.histogram("kommander_commit_seconds", counters.commits);
   out.histogram("kommander_apply_seconds", counters.applies);
@@ -249,6 +261,7 @@ std::string metrics_text(const metric_sources& from) {
   out.begin("kommander_members");
   out.add(from.members, label("state", "all"));
   out.add(from.dead, label("state", "dead"));
+  out.add(from.read_only, label("state", "read_only"));
   write_links(out, from);
   return result;
 }

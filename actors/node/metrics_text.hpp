@@ -36,6 +36,7 @@ struct metric_sources {
   refusal_counts refusals{};
   duration sync_time{};                                ///< See `wal::sync_time`.
   std::array<std::uint32_t, finding_codes> findings{}; ///< Number of findings by code.
+  std::uint64_t read_only = 0;                         ///< Number of read-only members.
 };
 
 std::string metrics_text(const metric_sources& from);

@@ -6,6 +6,7 @@
 
 #include "actors/common/log_metadata.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/replicated/roster_steps.hpp"
 #include "kommander/detail/encoding.hpp"
 
 namespace kommander {
@@ -45,10 +46,9 @@ std::string node_identity::objection(const node_card& peer, const endpoint& addr
       if (is_same_node(member.id, peer.node) && member.role != member_role::leaving && member.address != address)
         return "its name is already in use by a member at " + to_string(member.address)
                + ": give it another name, or remove that member first";
-  if (auto used = map != nullptr ? map->format : format_min; peer.format < used)
-    return "it has an older release, which reads formats up to " + std::to_string(peer.format)
-           + ", but the cluster uses format " + std::to_string(used)
-           + ": install the release of the other members on it";
+  static const partition_map no_map;
+  if (auto why = why_too_old(peer.format, peer.machine_version, map != nullptr ? *map : no_map); !why.empty())
+    return "it " + why;
   std::lock_guard guard{mutex_};
   if (peer.cluster != 0 && own_.cluster != 0 && peer.cluster != own_.cluster)
     return "it belongs to cluster " + cluster_text(peer.cluster) + ", not to cluster " + cluster_text(own_.cluster)
@@ -105,6 +105,15 @@ void node_identity::take_card(const node_card& peer) {
   }
   std::erase_if(cards_, [this](const auto& each) { return !starts_.contains(each.first); });
   std::erase_if(superseded_, [this](node_id node) { return !starts_.contains(node); });
+}
+
+std::uint32_t node_identity::lowest_machine_version(const std::vector<node_info>& nodes) const {
+  std::lock_guard guard{mutex_};
+  auto lowest = own_.machine_version;
+  for (const auto& node : nodes)
+    if (auto found = cards_.find(node.id); found != cards_.end())
+      lowest = std::min(lowest, found->second.machine_version);
+  return lowest;
 }
 
 bool node_identity::is_member(node_id node, const partition_map* map) const {

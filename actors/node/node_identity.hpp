@@ -31,7 +31,7 @@
 
 #include "actors/raft/quorum.hpp"
 #include "kommander/partition_map.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/transport.hpp"
 
 namespace kommander {
@@ -62,6 +62,15 @@ public:
     std::lock_guard guard{mutex_};
     own_.cluster = cluster;
   }
+
+  /// Sets the version of the state machine, before the first connection.
+  void set_machine_version(std::uint32_t version) {
+    std::lock_guard guard{mutex_};
+    own_.machine_version = version;
+  }
+
+  /// Returns the lowest version of the state machine on this node, and on those of `nodes` that have shown their cards.
+  [[nodiscard]] std::uint32_t lowest_machine_version(const std::vector<node_info>& nodes) const;
 
   /// Sets the first members with the addresses in the settings, until there is a cluster.
   void set_first_members(std::vector<node_info> members) {

@@ -30,12 +30,24 @@ failure unreadable_value(const std::string& value) {
   return {status::storage_failed, value + " was not written by this version of the library"};
 }
 
-result<std::uint8_t> read_format(wal& log) {
-  auto stored = log.get_metadata(format_key);
+/// Reads a decimal number. Returns `number` if the log has none.
+static result<std::uint32_t> read_decimal(wal& log, const char* key, std::uint32_t number) {
+  auto stored = log.get_metadata(key);
   if (!stored)
     return stored.error();
-  unsigned format = format_min;
-  std::from_chars(stored->data(), stored->data() + stored->size(), format);
+  std::from_chars(stored->data(), stored->data() + stored->size(), number);
+  return number;
+}
+
+result<std::uint32_t> read_machine_version(wal& log) {
+  return read_decimal(log, machine_version_key, 1);
+}
+
+result<std::uint8_t> read_format(wal& log) {
+  auto stored = read_decimal(log, format_key, format_min);
+  if (!stored)
+    return stored.error();
+  auto format = *stored;
   if (format < format_min || format > format_max())
     return failure{status::storage_failed,
                    "the log has format " + std::to_string(format) + ", but this release reads only formats "

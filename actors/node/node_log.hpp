@@ -10,7 +10,7 @@
 
 #include "actors/node/hosted_record.hpp"
 #include "actors/peers/node_directory.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {
@@ -33,6 +33,11 @@ inline constexpr const char* format_key = "format";
 
 /// Returns the newest format in the log. An error if this release cannot read it.
 result<std::uint8_t> read_format(wal& log);
+
+/// Metadata key for the version of the state machine that the cluster uses.
+inline constexpr const char* machine_version_key = "machine_version";
+
+result<std::uint32_t> read_machine_version(wal& log);
 
 /// Opens a log, and checks its format.
 result<std::unique_ptr<wal>> open_log(const wal_factory& factory);

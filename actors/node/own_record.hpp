@@ -1,19 +1,22 @@
-/// What a running node stores about itself: its cluster, its format, and the starts that node_identity.hpp describes.
+/// What a running node stores about itself: its cluster, the format and the version of the state machine that the
+/// cluster uses, and the starts that node_identity.hpp describes.
 #pragma once
 
 #include "actors/common/log_metadata.hpp"
 #include "actors/node/log_actors.hpp"
 #include "actors/node/node_log.hpp"
+#include "actors/replicated/roster_steps.hpp"
 #include "kommander/detail/formats.hpp"
 
 namespace kommander {
 
 class own_record {
 public:
-  own_record(const node_context& node, const log_actors& logs, std::uint8_t format)
+  own_record(const node_context& node, const log_actors& logs, std::uint8_t format, std::uint32_t machine_version = 1)
     : node_{node},
       logs_{logs},
-      format_{format} {}
+      format_{format},
+      machine_version_{machine_version} {}
 
   void start() {
     renewed_at_ = node_.now();
@@ -46,6 +49,19 @@ public:
     return format <= format_max();
   }
 
+  /// The same for an older release of the application.
+  [[nodiscard]] bool learn_machine_version(std::uint32_t version) {
+    if (version <= std::exchange(machine_version_, std::max(machine_version_, version)))
+      return true;
+    auto why = why_machine_too_old(node_.machine_version, version);
+    if (why.empty())
+      node_.logger->info("all members have version {} of the state machine: the cluster now uses it", version);
+    else
+      node_.logger->critical("this node stops, because it {}", why);
+    logs_.store(machine_version_key, std::to_string(version));
+    return why.empty();
+  }
+
   void renew_start() {
     if (is_renewing_ || node_.now() - renewed_at_ < node_.config.start_record_interval)
       return;
@@ -70,9 +86,10 @@ public:
 private:
   const node_context& node_;
   const log_actors& logs_;
-  std::uint8_t format_;      ///< Newest format that the cluster uses, as far as this node knows.
-  bool is_renewing_ = false; ///< True while a renewal is being stored.
-  time_point renewed_at_{};  ///< Time of the last renewal, or of the start.
+  std::uint8_t format_;           ///< Newest format that the cluster uses, as far as this node knows.
+  std::uint32_t machine_version_; ///< The same for the version of the state machine.
+  bool is_renewing_ = false;      ///< True while a renewal is being stored.
+  time_point renewed_at_{};       ///< Time of the last renewal, or of the start.
 };
 
 } // namespace kommander

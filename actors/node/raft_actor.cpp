@@ -1,6 +1,7 @@
 // The raft actor gives each message to the part that owns its subject. Only news for several parts have functions here.
 #include "actors/node/raft_actor.hpp"
 
+#include "actors/node/feed_router.hpp"
 #include "actors/node/leader_waits.hpp"
 #include "actors/node/load_meter.hpp"
 #include "actors/node/own_record.hpp"
@@ -21,7 +22,7 @@ public:
       first_listeners_{std::move(parts.listeners)},
       node_{parts, this},
       logs_{node_, parts},
-      record_{node_, logs_, parts.format},
+      record_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
       replicas_{node_, parts, logs_, shares_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
       helpers_{node_, logs_, shares_, std::move(parts.finder)} {}
@@ -46,12 +47,19 @@ public:
       [this](const rollback_proposal& x) { return router_.append(x, small_request); },
       [this](const checkpoint& x) { return router_.append(x, small_request); },
       [this](query& x) { return router_.on_query(x); },
+      [this](worker_request& x) { return router_.on_worker_request(x); },
       [this](const read_barrier& x) { return router_.on_read(x); },
       [this](const transfer_leadership& x) { return router_.on_transfer(x); },
       [this](const get_pending_tickets& x) { return router_.to_replica(x); },
       [this](const step_down& x) { return router_.to_replica(x); },
+      [this](const reseed& x) {
+        auto taken = replicas_.reseed_failed(x);
+        return taken ? *std::move(taken) : router_.to_replica(x);
+      },
+      [this](const wal_compacted& x) { replicas_.on_writes_ended(x); },
       [this](const retain& x) { return router_.to_replica(x); },
       [this](const release& x) { return router_.to_replica(x); },
+      [this](const read_applied& x) { return feeds_.on_read(x); },
       [this](const copy_state& x) { return router_.to_replica(x); },
       [this](const copy_log& x) { return router_.to_replica(x); },
       [this](const end_copy& x) { router_.tell_replica(x); },
@@ -79,6 +87,9 @@ public:
       [this](const status_request& x) { return status_.on_status_request(x); },
       [this](const get_metrics&) { return status_.on_get_metrics(); },
       [this](const get_settings&) { return shown_settings(node_.config); },
+      [this](const get_clock&) {
+        return hybrid_clock{shares_.clock, clock()};
+      },
       [this](const get_diagnosis& x) { return delegate(helpers_.diagnosis, x); },
       [this](const get_partition_map&) {
         return node_.links->map() ? without_disks(*node_.links->map()) : partition_map{};
@@ -133,6 +144,7 @@ public:
         if (node_.runs())
           start_services();
       },
+      [this](registration_change& x) { send(helpers_.supervisor, std::move(x)); },
       [this](const node_tick&) { on_tick(); },
     };
   }
@@ -187,6 +199,7 @@ private:
   void end_services(const std::string& reason) {
     waits_.end_all(reason);
     router_.end_transfers(reason);
+    replicas_.end_restarts(reason);
     helpers_.end_services();
   }
 
@@ -226,24 +239,27 @@ private:
     node_.links->set_map(update.map);
     router_.follow(*update.map);
     record_.learn_cluster(update.map->cluster);
-    if (!record_.learn_format(update.map->format))
+    if (!record_.learn_format(update.map->format) || !record_.learn_machine_version(update.map->machine_version))
       stop_.begin_stop();
     events_.publish(*update.map);
     send(helpers_.coordinator, update);
     if (members_.follow(update.map->roster))
       helpers_.follow(update.map->roster);
     alerts_.follow_maintenance(members_.roster());
-    leadership_.add(system_partition, true);
+    alerts_.follow_machine_version(update.map->machine_version);
+    auto may_vote = !node_.config.read_only;
+    leadership_.add(system_partition, may_vote);
     for (const auto& partition : update.map->partitions) {
       if (partition.state == partition_state::removed || !partition.placement.hosts(node_.self.id))
         events_.publish(leadership_.remove(partition.id));
       else
-        leadership_.add(partition.id, is_present_voter(partition.placement, node_.self.id));
+        leadership_.add(partition.id, may_vote && is_present_voter(partition.placement, node_.self.id));
     }
     for (auto id : leadership_.partitions())
       if (update.map->was_removed(id)) // and forgotten by the map
         events_.publish(leadership_.remove(id));
     leadership_.know_all();
+    helpers_.follow(leadership_);
     waits_.tell_votes(); // before the map, which may ask for further votes
     send(helpers_.member, update);
     replicas_.host();
@@ -264,9 +280,11 @@ private:
     if (known != nullptr && known->snapshot_required != report.snapshot_required)
       send(helpers_.member, join_hindered{update.partition, report.snapshot_required});
     events_.publish(leadership_.update(update.partition, report, node_.now()));
+    helpers_.follow(update.partition, leadership_.find(update.partition));
     alerts_.wake_under_suspicion(update.partition, report, *members_.view());
     if (!update.partition) {
-      send(helpers_.coordinator, system_leadership{report.ready ? std::optional{report.term} : std::nullopt});
+      send(helpers_.coordinator, system_leadership{report.ready ? std::optional{report.term} : std::nullopt,
+                                                   node_.identity->lowest_machine_version(node_.first_members)});
       send(helpers_.member, system_leader_known{static_cast<bool>(report.leader)});
     }
     waits_.answer_waits();
@@ -284,6 +302,7 @@ private:
       return; // it was removed
     shares_.lines->error("partition {} has stopped on this node: {}", event.partition.value(), event.reason);
     events_.publish(leadership_.fail(event.partition, event.reason));
+    helpers_.follow(event.partition, nullptr);
     events_.publish(event);
     waits_.answer_waits();
   }
@@ -323,6 +342,7 @@ private:
   load_meter load_;
   leader_waits waits_{node_, leadership_, places_, helpers_.member};
   request_router router_{node_, replicas_.running(), leadership_, places_, helpers_};
+  feed_router feeds_{node_, replicas_.running(), places_, helpers_};
   status_collector status_{node_, {logs_, members_, replicas_.running(), shares_, leadership_, places_, helpers_}};
   stop_order stop_{node_, replicas_, leadership_, logs_, members_, [this] { end_services("this node is stopping"); }};
 };

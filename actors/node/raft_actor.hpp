@@ -10,6 +10,7 @@
 #include "actors/coordinator/members/member_actor.hpp"
 #include "actors/node/hosted_record.hpp"
 #include "actors/node/node_identity.hpp"
+#include "actors/node/supervisor_actor.hpp"
 #include "actors/node/ticker_actor.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/partition/partition_routes.hpp"
@@ -41,7 +42,7 @@ using node_actor =
                    extend_with<wal_metadata_client>::extend_with<swim_observer>::extend_with<liveness_source>::
                      extend_with<introduction_receiver>::extend_with<node_source>::extend_with<join_observer>::
                        extend_with<founding_observer>::extend_with<contacts_receiver>::extend_with<copy_source>,
-                 void(node_tick)>;
+                 void(node_tick), void(wal_compacted), void(registration_change)>;
 
 /// What all parts of a node may read.
 struct node_basics {
@@ -56,11 +57,13 @@ struct node_basics {
   std::shared_ptr<disk_state> disk = std::make_shared<disk_state>();
   std::shared_ptr<partition_routes> routes = std::make_shared<partition_routes>();
   std::shared_ptr<node_directory> links = std::make_shared<node_directory>();
+  std::uint32_t machine_version = 1; ///< Version of this node's state machines.
 };
 
 /// A node before its start, with an open and checked log and an open port. One part takes each of these fields.
 struct node_parts : node_basics {
-  std::uint8_t format = 1; ///< Newest format in the log.
+  std::uint8_t format = 1;                ///< Newest format in the log.
+  std::uint32_t used_machine_version = 1; ///< Version of the state machine that the cluster uses, according to the log.
   std::vector<event_listener> listeners;
   discovery_ptr finder; ///< Sends `contacts_found`; stopped by the node. May be null.
   std::shared_ptr<wal> log;
@@ -76,6 +79,15 @@ struct node_parts : node_basics {
 /// node.
 inline std::size_t known_nodes(const node_parts& node) {
   return node.contacts.size() + (node.finder && node.contacts.empty() && node.first_members.empty() ? 2 : 1);
+}
+
+/// Returns the error for a state machine with another version than that of its node. Empty: the versions are equal.
+inline std::string why_other_version(partition_id id, std::uint32_t version, std::uint32_t of_node) {
+  if (version == of_node)
+    return {};
+  return "the state machine of partition " + to_string(id) + " has version " + std::to_string(version)
+         + ", but that of partition 0 has version " + std::to_string(of_node)
+         + ": let the factory give all machines of a node the same version";
 }
 
 /// Starts the actors of a node. They end with the returned actor, which also ends when its last handle outside the node

@@ -1,4 +1,4 @@
-/// What the node tells replicas that may be quiesced: members in maintenance, suspected nodes, and a disk that fills.
+/// What the node tells replicas that may be quiesced: members in maintenance, a new version, suspected nodes, and a disk that fills.
 #pragma once
 
 #include "actors/node/replicas.hpp"
@@ -26,8 +26,9 @@ public:
     for (const auto& member : roster.members)
       if (auto was = std::ranges::binary_search(*shares_.maintenance, member.id); was != member.maintenance)
         node_.logger->info("{} {}", node_.links->short_name(member.id),
-                           member.maintenance ? "is in maintenance: it votes, but does not lead"
-                                              : "has ended its maintenance");
+                           member.maintenance && member.read_only ? "is in maintenance"
+                           : member.maintenance                   ? "is in maintenance: it votes, but does not lead"
+                                                                  : "has ended its maintenance");
     shares_.maintenance = std::make_shared<const std::vector<node_id>>(std::move(nodes));
     to_relieve_.clear();
     for (const auto& [id, partition] : partitions_)
@@ -55,6 +56,13 @@ public:
   /// True if this node is in maintenance, and all its replicas know it.
   [[nodiscard]] bool is_relieved() const noexcept {
     return is_in_maintenance() && to_relieve_.empty();
+  }
+
+  /// Tells all partitions when the version of the state machine has risen in the map. Only their leaders wake up.
+  void follow_machine_version(std::uint32_t version) {
+    if (version > std::exchange(machine_version_, version))
+      for (const auto& [id, partition] : partitions_)
+        node_.send(partition.actor, machine_version_rose{});
   }
 
   /// Quiesced partitions get no ticks, so they must learn that they should compact their logs, or hand over.
@@ -104,6 +112,7 @@ private:
   const replica_table& partitions_;
   replica_shares& shares_;
   const leadership_core& leadership_;
+  std::uint32_t machine_version_ = 1;
   std::vector<partition_id> to_relieve_; ///< Led partitions that do not know of this node's maintenance yet.
 };
 

@@ -3,7 +3,9 @@
 #include "actors/node/node_log.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/node/whereabouts.hpp"
+#include "actors/peers/forwarder_actor.hpp"
 #include "actors/raft/configuration.hpp"
+#include "kommander/call.hpp"
 
 namespace kommander {
 
@@ -51,10 +53,12 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
   }
   if (!machine)
     return start_failed(id, "the factory of state machines has returned none");
+  if (auto why = why_other_version(id, machine.version, node_.machine_version); !why.empty())
+    return start_failed(id, why);
   if (!found.damage.empty())
     shares_.lines->error("partition {}: {}. The other replicas send the missing entries", id.value(), found.damage);
   auto divisible = static_cast<bool>(machine.divisible);
-  auto drops = machine.drops;
+  auto drops = machine.full;
   auto parts = parts_of(id, std::move(found), std::move(machine));
   running_replica started{{}, parts.proposals, divisible, drops};
   started.actor = node_.watch(spawn_partition(node_.system(), std::move(parts)));
@@ -102,6 +106,8 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.former_clusters = node_.former_clusters;
   parts.forwarder = forwarder_;
   parts.observer = node_.weak();
+  if (auto again = restarts_.find(id); again != restarts_.end())
+    parts.former_failure = again->second.failure;
   return parts;
 }
 
@@ -159,7 +165,7 @@ void hosted_replicas::host() {
 void hosted_replicas::drop(partition_id id) {
   auto machine = dropped_machines_.extract(id);
   try {
-    if (auto drops = machine ? std::move(machine.mapped()) : factory_(id).drops)
+    if (auto drops = machine ? std::move(machine.mapped()) : factory_(id).full)
       node_.send(drops, drop_partition{id});
   } catch (const std::exception& e) {
     node_.logger->warn(
@@ -223,7 +229,77 @@ void hosted_replicas::on_recovered(wal_recovered& recovered) {
   }
   if (recovering_ == 0)
     publish_routes();
+  end_restart(id);
   host();
+}
+
+// -- reseed of a failed replica -------------------------------------------------------------------------------------
+
+std::optional<caf::result<operation_result>> hosted_replicas::reseed_failed(const reseed& request) {
+  auto id = request.partition;
+  const auto& failure = leadership_.failure(id);
+  if (request.timeout.count() < 0)
+    return operation_result{status::invalid_argument, negative_timeout(request.timeout).message};
+  if (!node_.runs() || failure.empty() || !leadership_.find(id)->halted.empty())
+    return std::nullopt;
+  if (!id) // all parts of the node depend on it
+    return operation_result{status::errored, "partition 0 starts only with its node: restart the node. " + failure};
+  if (restarts_.contains(id))
+    return operation_result{status::pending, "partition " + to_string(id) + " is starting again for its reseed"};
+  auto promise = node_.promise<operation_result>();
+  restarts_.emplace(id, restart{failure, request, promise});
+  if (auto running = partitions_.find(id); running != partitions_.end())
+    node_.send(running->second.actor, partition_stop{});
+  else
+    await_writes(id);
+  return promise;
+}
+
+/// The new replica must read a log with all writes of the former one. A compaction of nothing ends behind them, and fails
+/// if one of them has failed.
+void hosted_replicas::await_writes(partition_id id) {
+  if (!logs_.writer_of(id) || !logs_.reader_of(id))
+    return end_restart(id, "an actor of the log has ended");
+  node_.send(logs_.writer_of(id), wal_compact{id, std::nullopt, {}, {}, node_.actor});
+}
+
+void hosted_replicas::on_writes_ended(const wal_compacted& ended) {
+  auto id = ended.partition;
+  if (!node_.runs() || !restarts_.contains(id))
+    return;
+  if (!ended.failure.empty())
+    return end_restart(id, "a write to its log has failed: " + ended.failure);
+  if (!hosting_.start_again(id))
+    return end_restart(id, "it leaves this node, or the node cannot write its log");
+  host();
+}
+
+/// Without a `failure`, the start is over, with or without success.
+void hosted_replicas::end_restart(partition_id id, const std::string& failure) {
+  auto found = restarts_.extract(id);
+  if (!found)
+    return;
+  auto promise = found.mapped().promise;
+  auto running = partitions_.find(id);
+  if (!failure.empty() || running == partitions_.end())
+    return void(promise.deliver(operation_result{status::errored, "partition " + to_string(id) + " cannot start again: "
+                                                                    + (!failure.empty()     ? failure
+                                                                       : hosting_.wants(id) ? leadership_.failure(id)
+                                                                                            : "it leaves this node")
+                                                                    + ". Correct this, and restart the node"}));
+  leadership_.update(id, {}, node_.now()); // it has no failure now
+  publish_routes();
+  detail::send_request(*node_.actor, caf::actor_cast<caf::strong_actor_ptr>(running->second.actor),
+                       caf::make_message(found.mapped().request),
+                       [promise](cafx::message_content* answer, const caf::error&) mutable {
+                         auto told = answer != nullptr ? cafx::take<operation_result>(*answer) : std::nullopt;
+                         promise.deliver(told.value_or(operation_result{status::errored, "the replica has ended"}));
+                       });
+}
+
+void hosted_replicas::end_restarts(const std::string& failure) {
+  while (!restarts_.empty())
+    end_restart(restarts_.begin()->first, failure);
 }
 
 // -- ended actors -------------------------------------------------------------------------------------------------
@@ -244,6 +320,8 @@ bool hosted_replicas::on_down(const caf::down_msg& down) {
   if (leadership_.failure(id).empty())
     failed_({id, "its actor has ended: " + cafx::describe(node_.system(), down.reason)});
   hosting_.ended(id);
+  if (restarts_.contains(id))
+    await_writes(id);
   host();
   return true;
 }
@@ -254,6 +332,7 @@ void hosted_replicas::on_log_down(const caf::error& reason) {
   auto text = "an actor of the log has ended: " + cafx::describe(node_.system(), reason);
   node_.logger->critical("{}", text);
   node_.disk->note_log_failure(text);
+  end_restarts(text);
   for (const auto& [id, partition] : partitions_)
     if (!logs_.writer_of(id) || !logs_.reader_of(id))
       node_.actor->send_exit(partition.actor,

@@ -29,7 +29,7 @@ struct running_replica {
   partition_actor actor;
   std::shared_ptr<budget_share> proposals; ///< Share of the node's budget.
   bool divisible = false;                  ///< True if the state machine can move parts of its state.
-  drop_handler drops = {};                 ///< The state machine, if it deletes the data of partitions that leave.
+  full_state_machine drops = {};           ///< The state machine, if it deletes the data of partitions that leave.
   std::uint64_t proposed = 0;              ///< Number of entries, counted here to leave quiesced partitions alone.
   std::uint64_t proposed_before = 0;       ///< Value at the last measurement of `load_meter`.
   std::uint64_t rate = 0;                  ///< Entries per second at that measurement.
@@ -51,6 +51,11 @@ public:
   void host();
   void publish_routes();
   void on_recovered(wal_recovered& recovered);
+  /// Starts a replica that has failed again, and passes the request on to it. Unset: the replica has not failed.
+  std::optional<caf::result<operation_result>> reseed_failed(const reseed& request);
+  /// The writer has ended all writes of a replica that starts again.
+  void on_writes_ended(const wal_compacted& ended);
+  void end_restarts(const std::string& failure);
   /// True if the actor that has ended is a replica.
   bool on_down(const caf::down_msg& down);
   /// Ends the replicas that have lost their actor of the log.
@@ -73,6 +78,15 @@ public:
   }
 
 private:
+  /// A failed replica on its way to a new start.
+  struct restart {
+    std::string failure;
+    reseed request;
+    operation_promise promise;
+  };
+
+  void await_writes(partition_id id);
+  void end_restart(partition_id id, const std::string& failure = {});
   void start_partition(partition_id id, recovered_partition found);
   partition_parts parts_of(partition_id id, recovered_partition found, machine_handle machine);
   /// Returns the initial group of a partition, which holds until its log contains a configuration.
@@ -95,12 +109,13 @@ private:
   state_machine_factory factory_;
   log_actor forwarder_;
   replica_table partitions_;
-  std::map<partition_id, partition_actor> leaving_;       ///< Removed partitions that have not ended yet.
-  std::map<partition_id, drop_handler> dropped_machines_; ///< State machines of partitions with data to delete.
-  std::map<caf::actor_addr, partition_id> addresses_;     ///< Running and leaving partitions.
-  std::size_t recovering_ = 0;                            ///< Number of logs that are being read to start partitions.
-  std::set<partition_id> loading_votes_;                  ///< Ending partitions with a log that is being read.
-  std::vector<partition_actor> unrouted_;                 ///< New partitions, which wait for their first message.
+  std::map<partition_id, partition_actor> leaving_;             ///< Removed partitions that have not ended yet.
+  std::map<partition_id, full_state_machine> dropped_machines_; ///< State machines of partitions with data to delete.
+  std::map<caf::actor_addr, partition_id> addresses_;           ///< Running and leaving partitions.
+  std::size_t recovering_ = 0;            ///< Number of logs that are being read to start partitions.
+  std::set<partition_id> loading_votes_;  ///< Ending partitions with a log that is being read.
+  std::vector<partition_actor> unrouted_; ///< New partitions, which wait for their first message.
+  std::map<partition_id, restart> restarts_;
   bool routes_are_old_ = false;
 };
 

@@ -52,29 +52,74 @@ caf::result<Answer> request_router::within_timeout(Request request, const std::s
 }
 
 caf::result<read_result> request_router::on_read(read_barrier read) {
-  if (routing_key(read) != any_key) {
-    auto owner = owner_of(read.key_hash, node_.links->map().get());
+  if (auto wrong = refuse_destination(read))
+    return read_result{wrong->code, {}, {}, std::move(wrong->message)};
+  if (!read.partition) {
+    auto owner = owner_of(read.key.hash(), node_.links->map().get());
     if (!owner)
       return read_result{owner.error().code, {}, {}, owner.error().message};
     read.partition = *owner;
   }
-  if (auto refusal = refuse(read.partition))
-    return read_result{refusal->code, {}, places_.host_of(read.partition), std::move(refusal->reason)};
+  if (auto refusal = refuse(*read.partition))
+    return read_result{refusal->code, {}, places_.host_of(*read.partition), std::move(refusal->reason)};
   if (read.timeout.count() != 0 && read.timeout < node_.config.proposal_timeout) // CAF keeps each timer until its end
-    return within_timeout(read, "the read barrier of partition " + to_string(read.partition));
+    return within_timeout(read, "the read barrier of partition " + to_string(*read.partition));
   if (read.forward && read.policy == read_policy::leader)
     read.policy = read_policy::follower; // the leader confirms it as well
-  return node_.actor->delegate(partitions_.at(read.partition).actor, read);
+  return node_.actor->delegate(partitions_.at(*read.partition).actor, read);
 }
 
 /// The forwarder bounds the time of each query, because the state machine may never answer.
 caf::result<query_result> request_router::on_query(query& question) {
-  if (!question.forward)
-    question.partition = target_of(question);
-  if (auto refusal = refuse(question.partition);
-      refusal && (!question.forward || refusal->code == status::unknown_partition || !node_.runs()))
-    return query_result{refusal->code, {}, {}, {}, places_.host_of(question.partition), std::move(refusal->reason)};
+  if (auto wrong = refuse_destination(question))
+    return refusal_of(question, wrong->code, {}, std::move(wrong->message));
+  if (!node_.runs())
+    return stopping<query_result>();
+  if (auto target = target_of(question); !question.forward && target != no_partition)
+    question.partition = target;
+  if (auto refusal = question.partition ? refuse(*question.partition) : std::nullopt;
+      refusal && (!question.forward || refusal->code == status::unknown_partition))
+    return refusal_of(question, refusal->code, places_.host_of(*question.partition), std::move(refusal->reason));
   return node_.actor->delegate(helpers_.forwarder, std::move(question));
+}
+
+std::optional<failure> request_router::refuse_content(const worker_request& request) const {
+  if (auto wrong = refuse_destination(request))
+    return wrong;
+  if (request.partition == system_partition)
+    return invalid_argument("partition 0 has no workers: name a key, or a partition of the application");
+  if (request.name.empty() || request.name.size() > worker_name_bytes_max)
+    return invalid_argument("the name of the worker has " + std::to_string(request.name.size())
+                            + " bytes, but must have 1 to " + std::to_string(worker_name_bytes_max)
+                            + ": use the name that spawn_on_leader has got");
+  if (request.payload.size() > node_.config.payload_bytes_max)
+    return failure{status::payload_too_large, "the payload has " + std::to_string(request.payload.size())
+                                                + " bytes, but payload_bytes_max is "
+                                                + std::to_string(node_.config.payload_bytes_max) + ": divide it"};
+  return std::nullopt;
+}
+
+/// The forwarder also takes the requests of the leader itself, and repeats them while the worker starts.
+caf::result<worker_result> request_router::on_worker_request(worker_request& request) {
+  if (auto wrong = refuse_content(request))
+    return refusal_of(request, wrong->code, {}, std::move(wrong->message));
+  if (!node_.runs())
+    return stopping<worker_result>();
+  auto target = target_of(request);
+  auto is_unknown = request.partition && refuse(target).value_or(operation_result{}).code == status::unknown_partition;
+  if (!is_unknown
+      && (request.forward || request.timeout.count() != 0 || (!request.partition && target == no_partition)))
+    return node_.actor->delegate(helpers_.forwarder, std::move(request));
+  if (auto refusal = refuse(target))
+    return refusal_of(request, refusal->code, places_.host_of(target), std::move(refusal->reason));
+  if (const auto& halted = leadership_.failure(target); !halted.empty())
+    return refusal_of(request, status::node_is_not_leader, places_.leader_of(target).leader,
+                      "partition " + to_string(target)
+                        + " has no workers on this node, where it has stopped: " + halted);
+  if (auto own = places_.own_leadership(target); own.code != status::success)
+    return refusal_of(request, own.code, std::move(own.leader), std::move(own.reason));
+  request.partition = target;
+  return node_.actor->delegate(helpers_.supervisor, std::move(request));
 }
 
 caf::result<change_result> request_router::on_change(const change_partitions& change) {

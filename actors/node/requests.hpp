@@ -25,9 +25,11 @@ public:
   /// Takes a request that appends entries.
   template <class Request>
   caf::result<answer_of<Request>> append(Request request, queue_cost cost) {
-    if (is_to_forward(request))
-      return node_.actor->delegate(helpers_.forwarder, std::move(request));
+    if (auto wrong = refuse_destination(request))
+      return refusal_of(request, wrong->code, {}, std::move(wrong->message));
     auto target = target_of(request);
+    if (is_to_forward(request, target))
+      return node_.actor->delegate(helpers_.forwarder, std::move(request));
     auto refusal = charge(target, cost);
     if (!refusal)
       return node_.actor->delegate(partitions_.at(target).actor, std::move(request));
@@ -64,6 +66,7 @@ public:
 
   caf::result<read_result> on_read(read_barrier read);
   caf::result<query_result> on_query(query& question);
+  caf::result<worker_result> on_worker_request(worker_request& request);
   caf::result<change_result> on_change(const change_partitions& change);
   caf::result<operation_result> on_transfer(const transfer_leadership& transfer);
   void repeat_transfers();
@@ -77,20 +80,19 @@ private:
     time_point repeat_until{};
   };
 
-  /// Returns the partition that a request names, or the owner of its key. Partition 0 if no owner is known.
+  /// Returns the partition that a request names, or the owner of its key. `no_partition` if no owner is known.
   template <class Request>
   [[nodiscard]] partition_id target_of(const Request& request) const {
     auto key_hash = routing_key(request);
-    return key_hash == any_key ? request.partition : key_owners_.find(key_hash).value_or(system_partition);
+    return key_hash == any_key ? partition_named_by(request) : key_owners_.find(key_hash).value_or(no_partition);
   }
 
   /// True if the forwarder must carry the request: it has a time limit, its key has no known owner, or another node leads.
   template <class Request>
-  [[nodiscard]] bool is_to_forward(const Request& request) const {
+  [[nodiscard]] bool is_to_forward(const Request& request, partition_id target) const {
     if (!node_.runs())
       return false;
-    auto target = target_of(request);
-    if (!target && routing_key(request) != any_key)
+    if (target == no_partition && routing_key(request) != any_key)
       return true;
     if (!request.forward)
       return request.timeout.count() != 0;
@@ -103,6 +105,7 @@ private:
 
   template <class Request, class Answer = answer_of<Request>>
   caf::result<Answer> within_timeout(Request request, const std::string& what);
+  [[nodiscard]] std::optional<failure> refuse_content(const worker_request& request) const;
   std::optional<propose_result> charge(partition_id partition, queue_cost cost);
   /// Returns the refusal of a request for `partition`; unset if the partition can receive it.
   [[nodiscard]] std::optional<operation_result> refuse(partition_id partition) const;

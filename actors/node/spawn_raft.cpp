@@ -15,6 +15,7 @@
 #include "actors/node/partition_settings.hpp"
 #include "actors/node/raft_actor.hpp"
 #include "actors/raft/configuration.hpp"
+#include "actors/replicated/roster_steps.hpp"
 #include "actors/wal_scheduler/disk_gauge.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/network_setup.hpp"
@@ -148,6 +149,21 @@ std::vector<node_id> first_member_ids(const node_parts& node) {
   return ids;
 }
 
+/// The first start binds a log to the setting `read_only`. A late goal could otherwise give a former voter its vote back.
+result<done> check_read_only(wal& log, const raft_config& config, bool is_first_start) {
+  auto stored = log.get_metadata(read_only_key);
+  if (!stored)
+    return stored.error();
+  if (stored->empty() != config.read_only)
+    return done{};
+  if (is_first_start)
+    return log.set_metadata(read_only_key, config.read_only ? "1" : "");
+  return invalid_argument(
+    std::string{config.read_only ? "read_only is set, but the log belongs to a node that votes: remove the setting"
+                                 : "read_only is not set, but the log belongs to a read-only member: set it"}
+    + ". To change the role, let the node leave its cluster, and join with empty directories");
+}
+
 /// Decides how a node begins, and sets `first_members`, or `founding` if the first members must agree first.
 result<done> begin(node_parts& node, const static_discovery& bootstrap, const std::vector<node_info>& nodes) {
   auto& log = *node.log;
@@ -159,6 +175,8 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
   auto stored = log.get_metadata(first_members_key);
   if (!stored)
     return stored.error();
+  if (auto same = check_read_only(log, node.config, stored->empty()); !same)
+    return same;
   if (!stored->empty()) {
     auto ids = parse_first_members(*stored);
     if (!ids)
@@ -174,6 +192,9 @@ result<done> begin(node_parts& node, const static_discovery& bootstrap, const st
   auto has_joined = system.state.current_term || system.last;
   if (bootstrap.join || has_joined)
     return log.set_metadata(first_members_key, std::string{joined_later});
+  if (node.config.read_only)
+    return invalid_argument("read_only is set, but this node is a first member, and those vote. Begin the cluster "
+                            "without it, and then start it with join");
   if (nodes.size() > 1 && !node.config.disk_number) {
     node.founding = nodes;
     node.identity->set_first_members(nodes);
@@ -236,6 +257,24 @@ result<done> make_machines(const state_machine_factory& factory, node_parts& nod
     return invalid_argument(std::string{"the factory of state machines has failed: "} + e.what());
   }
   node.factory = factory;
+  return done{};
+}
+
+/// The state machine of partition 0 gives the node its version.
+result<done> check_machine_version(node_parts& node) {
+  node.machine_version = node.machines.at(system_partition).version;
+  if (node.machine_version == 0)
+    return invalid_argument("the version of the state machine is 0, but must be at least 1");
+  for (const auto& [id, machine] : node.machines)
+    if (auto why = why_other_version(id, machine.version, node.machine_version); !why.empty())
+      return invalid_argument(std::move(why));
+  auto used = read_machine_version(*node.log);
+  if (!used)
+    return used.error();
+  node.used_machine_version = *used;
+  if (auto why = why_machine_too_old(node.machine_version, *used); !why.empty())
+    return invalid_argument("this node " + why);
+  node.identity->set_machine_version(node.machine_version);
   return done{};
 }
 
@@ -378,6 +417,8 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
     return good.error();
   if (auto made = make_machines(machines, node); !made)
     return made.error();
+  if (auto fits = check_machine_version(node); !fits)
+    return fits.error();
   if (auto started = start_network(system, node); !started)
     return started.error();
   return node;
@@ -399,6 +440,8 @@ result<done> start_discovery(caf::actor_system& system, const discovery_ptr& fin
 
 result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& config, raft_parts parts,
                               state_machine_factory machines) {
+  if (auto allowed = cafx::may_block("spawn_raft"); !allowed)
+    return allowed.error();
   auto prepared = prepare(system, config, std::move(parts), machines);
   if (!prepared && is_lack_of_space(prepared.error()))
     return failure{status::disk_full, prepared.error().message + ". Free space on this disk, and start the node again"};

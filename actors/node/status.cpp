@@ -152,9 +152,22 @@ void status_collector::describe_node(const std::vector<partition_id>& partitions
       found.refusals = refusals;
       found.superseded = node_.identity->is_replaced();
       found.resting = resting;
-      add_stalled_work(std::move(found), next);
+      add_worker_problems(std::move(found), next);
     });
   });
+}
+
+void status_collector::add_worker_problems(node_status found, status_handler next) {
+  if (!from_.helpers.supervisor)
+    return add_stalled_work(std::move(found), std::move(next));
+  auto result = std::make_shared<node_status>(std::move(found));
+  node_.actor->request(from_.helpers.supervisor, caf::infinite, get_worker_problems{})
+    .then(
+      [=, this](worker_problem_list& answer) {
+        result->worker_problems = std::move(answer.problems);
+        add_stalled_work(std::move(*result), next);
+      },
+      [=](const caf::error&) { next(std::move(*result)); });
 }
 
 void status_collector::add_stalled_work(node_status found, status_handler next) {
@@ -205,6 +218,9 @@ node_status status_collector::own_status() {
   result.clock = from_.shares.clock->issue(node_.now());
   result.maintenance = std::ranges::binary_search(*from_.shares.maintenance, node_.self.id);
   result.version = KOMMANDER_VERSION;
+  result.machine_version = node_.machine_version;
+  if (auto map = node_.links->map())
+    result.cluster_machine_version = map->machine_version;
   result.descriptors = count_open_descriptors();
   result.descriptors_max = raise_descriptor_limit(0).now;
   auto certificate = from_.members.own_certificate();
@@ -304,6 +320,7 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
                           peers,
                           refused_connections(node_.system()),
                           from_.logs.log() ? from_.logs.log()->sync_time() : duration{}};
+      from.read_only = from_.members.roster().read_only_members().size();
       std::ranges::copy(*from_.helpers.findings, from.findings.begin());
       (*charge)->close();
       promise.deliver(node_metrics{metrics_text(from)});

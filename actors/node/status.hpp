@@ -38,6 +38,7 @@ private:
   std::set<partition_id> partitions_in(const std::vector<partition_id>& asked, bool brief,
                                        std::vector<resting_replica>& resting) const;
   void describe_node(const std::vector<partition_id>& partitions, bool brief, status_handler next);
+  void add_worker_problems(node_status found, status_handler next);
   void add_stalled_work(node_status found, status_handler next);
   void ask_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& wanted, status_handler next);

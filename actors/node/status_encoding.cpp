@@ -35,7 +35,7 @@ void fields(Codec& codec, partition_status& partition) {
         partition.sessions, partition.counted_sessions, partition.checkpoint, partition.load, partition.failure);
   codec.choice(partition.role, raft_role::failed);
   codec.flags(partition.ready, partition.votes, partition.restored, partition.quiesced, partition.snapshot_required,
-              partition.quarantined);
+              partition.quarantined, partition.reseeding);
   codec.list(partition.peers);
   codec(partition.quarantine_reason);
   codec.choice(partition.compaction, compaction_obstacle::write_failed);
@@ -43,7 +43,7 @@ void fields(Codec& codec, partition_status& partition) {
   time_span(codec, partition.stalled_for);
   codec.list(partition.voters);
   codec.list(partition.former_voters);
-  codec(partition.log_bytes, partition.state_bytes);
+  codec(partition.log_bytes, partition.state_bytes, partition.machine_version);
 }
 
 template <class Codec>
@@ -60,7 +60,12 @@ void fields(Codec& codec, stalled_work& work) {
 
 template <class Codec>
 void fields(Codec& codec, resting_replica& replica) {
-  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes);
+  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes, replica.machine_version);
+}
+
+template <class Codec>
+void fields(Codec& codec, worker_problem& problem) {
+  codec(problem.partition, problem.text);
 }
 
 /// Encodes a number that may be negative.
@@ -81,10 +86,12 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.refusals);
   codec.flags(node.superseded);
   codec.list(node.resting);
+  codec(node.machine_version, node.cluster_machine_version);
   codec(node.version, node.descriptors, node.descriptors_max);
   signed_number(codec, node.certificate_seconds);
   signed_number(codec, node.certificate_seconds_left);
   codec.list(node.stalled);
+  codec.list(node.worker_problems);
   codec(node.disk_bytes, node.disk_free_bytes, node.disk_full, node.disk_shortage, node.log_failure);
 }
 

@@ -3,8 +3,8 @@
 
 #include <optional>
 
-#include "kommander/bytes.hpp"
 #include "kommander/messages.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 

@@ -37,7 +37,7 @@ public:
   template <class Event>
   void publish(const Event& event) {
     if constexpr (std::is_same_v<Event, join_progress>)
-      joining_ = event.phase == join_phase::voter ? std::nullopt : std::optional{event};
+      joining_ = event.phase == join_phase::joined ? std::nullopt : std::optional{event};
     for (const auto& listener : listeners_)
       node_.send(listener, event);
   }

@@ -64,6 +64,7 @@ struct stopped_node {
   std::vector<stored_group> groups; ///< The first one is partition 0.
   std::vector<node_info> members;   ///< Nodes with known names.
   map_state map;
+  bool read_only = false; ///< True if the node is a read-only member.
 };
 
 /// Returns the name of a member, or `prefix` and its number.
@@ -139,8 +140,10 @@ result<stopped_node> read_node(const wal_factory& factory) {
   std::string id;
   std::string first_members;
   std::string recoveries;
-  for (auto [key, value] : {std::pair{"cluster_id", &node.cluster_id}, std::pair{recoveries_key, &recoveries},
-                            std::pair{node_id_key, &id}, std::pair{first_members_key, &first_members}}) {
+  std::string read_only;
+  for (auto [key, value] :
+       {std::pair{"cluster_id", &node.cluster_id}, std::pair{recoveries_key, &recoveries}, std::pair{node_id_key, &id},
+        std::pair{first_members_key, &first_members}, std::pair{read_only_key, &read_only}}) {
     auto stored = node.log->get_metadata(key);
     if (!stored)
       return stored.error();
@@ -150,6 +153,7 @@ result<stopped_node> read_node(const wal_factory& factory) {
   if (!ids || ids->size() != 1)
     return invalid_argument("the log has never been used by a node, so there is nothing to recover");
   node.self = ids->front();
+  node.read_only = !read_only.empty();
   std::from_chars(recoveries.data(), recoveries.data() + recoveries.size(), node.recoveries);
   auto cluster = read_cluster(*node.log);
   if (!cluster)
@@ -211,7 +215,7 @@ std::string objection(const stored_group& group, const stopped_node& node, const
     return prefix + "the log is empty";
   if (group.present.is_only_voter(node.self))
     return {};
-  if (!group.present.is_voter(node.self))
+  if (!group.present.is_voter(node.self) && !node.read_only)
     return prefix + "this node is not one of its voters (" + voters_text(node, group.voters()) + ")";
   if (tally(group.present, perhaps_alive, {}) == vote_result::won)
     return prefix + "a majority of its voters (" + voters_text(node, group.voters())
@@ -247,6 +251,9 @@ std::vector<std::string> check_losses(const stopped_node& node, const recovery_r
                                 : name + " is a voter, but the request has no address for it, so it was not checked");
   }
   std::vector<std::string> objections;
+  if (node.read_only)
+    objections.push_back("this node is read-only, so it may lack any number of acknowledged entries: prefer the log of "
+                         "a voter. After a recovery it votes, and starts only without read_only");
   for (const auto& partition : node.map.map().partitions)
     if (partition.state != partition_state::removed && partition.placement.is_placed()
         && !partition.placement.hosts(node.self))
@@ -326,9 +333,9 @@ void rewrite_map(const stopped_node& node, std::uint64_t cluster, partition_writ
     return state.apply(last.index, command).changed;
   };
   append(member_change{member_step::stay, node.self, {}, {}, false, {}});
-  append(member_change{member_step::promote, node.self, {}, {}, false, {}});
+  append(member_change{node.read_only ? member_step::take_over : member_step::promote, node.self, {}, {}, false, {}});
   for (const auto& partition : node.map.map().partitions) // a member with replicas cannot leave
-    for (auto step = step_towards(partition, node.self); step && append(*step);)
+    for (auto step = step_towards(*state.map().find(partition.id), node.self); step && append(*step);)
       step = step_towards(*state.map().find(partition.id), node.self);
   for (auto id : lost_members(node)) {
     append(member_change{member_step::leave, id, {}, {}, true, {}});
@@ -375,6 +382,8 @@ result<done> carry_out(stopped_node& node, const recovery_request& request, reco
   if (auto forgotten = node.log->forget_loss(); !forgotten)
     return forgotten;
   if (auto written = node.log->set_metadata(superseded_key, {}); !written)
+    return written;
+  if (auto written = node.read_only ? node.log->set_metadata(read_only_key, {}) : done{}; !written)
     return written;
   audit += "complete\n";
   if (auto written = node.log->set_metadata(key, audit); !written)

@@ -147,6 +147,8 @@ result<done> write_identity(wal& log, node_id self, std::uint64_t cluster, const
     return written;
   if (auto written = log.set_metadata(format_key, std::to_string(map.format)); !written)
     return written;
+  if (auto written = log.set_metadata(machine_version_key, std::to_string(map.machine_version)); !written)
+    return written;
   if (auto written = log.set_metadata(first_members_key, format_node_list({self})); !written)
     return written;
   return write_cluster(log, cluster);

@@ -13,7 +13,7 @@ namespace kommander {
 
 class commit_queue {
 public:
-  commit_queue(const local_replica& replica, machine_driver& machine, compaction_core& compaction,
+  commit_queue(local_replica& replica, machine_driver& machine, compaction_core& compaction,
                const snapshot_export& exports, const copy_service& copies)
     : replica_{replica},
       machine_{machine},
@@ -31,6 +31,10 @@ public:
       replica_.ticket_clock.observe(next->time, at);
       weight += next->weight();
     }
+    const auto& core = replica_.core();
+    for (const auto& next : committed)
+      if (!core.is_leader() || next.term != core.current_term())
+        replica_.steady.set(next.steady_time, at);
     machine_.note_committed(committed, weight);
     compaction_.committed(committed.size(), weight);
     if (waiting_.empty())
@@ -56,6 +60,7 @@ public:
   void push() {
     if (!may_push())
       return;
+    auto taken_over = machine_.state().taken_over_at();
     auto is_copied = [&](const entry& x, const entry& y) { return copies_.waits_for(x.index) && !same_proposal(x, y); };
     for (auto all = take_through(waiting_, std::ranges::adjacent_find(waiting_, is_copied)); !all.empty();) {
       auto part = take_through(all, std::ranges::find(all, entry_kind::checkpoint, &entry::kind));
@@ -67,6 +72,8 @@ public:
       if (has_checkpoint || (compaction_.wants_capture() && !replica_.core().log().splits_proposal(at)))
         compaction_.capture({at, machine_.state().encode()});
     }
+    if (taken_over != machine_.state().taken_over_at())
+      machine_.observe_tickets(); // entries for keys that have moved here are later than those of their former owner
     machine_.publish_map();
   }
 
@@ -80,7 +87,7 @@ private:
     return taken;
   }
 
-  const local_replica& replica_;
+  local_replica& replica_;
   machine_driver& machine_;
   compaction_core& compaction_;
   const snapshot_export& exports_;

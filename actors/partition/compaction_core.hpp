@@ -47,6 +47,11 @@ public:
   /// Counts committed entries that go to the state machine.
   void committed(std::uint64_t entries, std::uint64_t bytes);
 
+  /// Counts results of the state machine, which stores them until the next kept state.
+  void answered(std::uint64_t bytes) noexcept {
+    capture_bytes_ += bytes;
+  }
+
   /// Notes a checkpoint. It takes effect when the state machine has answered for everything before it.
   void checkpoint_at(log_index index) {
     checkpoints_.push_back(index);

@@ -44,6 +44,8 @@ void copy_service::handle(const copy_state& request, responder<state_part> to) {
 std::optional<state_part> copy_service::refuse(const copy_state& request) const {
   if (auto stopped = replica_.refuse_stopped())
     return state_part{stopped->code, std::move(stopped->reason)};
+  if (request.offset == 0 && replica_.core().wants_state())
+    return state_part{status::restore_in_progress, replica_.name() + " is in a reseed on this node: ask another node"};
   const auto& state = machine_.state();
   auto lacks_entries =
     machine_.exports_alone() && state.last_delivered() && replica_.core().log().first() == log_index{1};
@@ -88,15 +90,29 @@ void copy_service::begin(log_index index) {
 
 void copy_service::note_begun(std::uint64_t milliseconds) {
   for (auto& [number, copy] : copies_)
-    if (!copy.waits && copy.milliseconds == 0)
+    if (!copy.waits && copy.library == 0) {
       copy.milliseconds = milliseconds;
+      copy.library = hash64(machine_.state().encode_common().view());
+    }
+}
+
+void copy_service::note_digest(snapshot_session session, std::uint64_t digest) {
+  for (auto& [number, copy] : copies_)
+    if (copy.session == session)
+      copy.records += digest;
 }
 
 void copy_service::give_part(snapshot_chunk_input chunk) {
   for (auto& [number, copy] : copies_)
     if (copy.session == chunk.session && copy.to)
-      std::exchange(copy.to,
-                    {})({status::success, {}, chunk.index, copy.milliseconds, std::move(chunk.data), chunk.last});
+      std::exchange(copy.to, {})({status::success,
+                                  {},
+                                  chunk.index,
+                                  copy.milliseconds,
+                                  std::move(chunk.data),
+                                  chunk.last,
+                                  copy.library,
+                                  copy.records});
 }
 
 void copy_service::fail_part(snapshot_session session) {

@@ -35,6 +35,9 @@ public:
   /// The library's state is captured for them, with this time.
   void note_begun(std::uint64_t milliseconds);
 
+  /// Adds the `state_chunk::digest` of a part.
+  void note_digest(snapshot_session session, std::uint64_t digest);
+
   void give_part(snapshot_chunk_input chunk);
   void fail_part(snapshot_session session);
 
@@ -58,6 +61,8 @@ private:
     std::size_t bytes_max = 0;
     std::uint64_t milliseconds = 0; ///< Time of the state. 0: the copy has not begun.
     responder<state_part> to;       ///< Empty: no request is open.
+    std::uint64_t library = 0;      ///< As in `state_part`.
+    std::uint64_t records = 0;      ///< The same.
   };
 
   struct log_wait {

@@ -15,23 +15,41 @@ entry silent_entry(log_index index) {
   return {index, {}, {}, entry_kind::noop, {}, {}};
 }
 
+/// `results` ascend.
+payload_result result_at(log_index index, std::span<const entry_result> results) {
+  auto found = std::ranges::lower_bound(results, index, {}, &entry_result::index);
+  return found != results.end() && found->index == index ? payload_result{found->answer, found->refused}
+                                                         : payload_result{};
+}
+
+payload_result removal_of(log_index index) {
+  return {bytes{"entry " + to_string(index) + " is removed: the state machine has thrown"}, true};
+}
+
 } // namespace
 
-delivery_core::delivery_core(replicated_state state, log_index restore_until, log_index last)
+delivery_core::delivery_core(replicated_state state, log_index restore_until, log_index last,
+                             std::uint32_t machine_version)
   : state_{std::move(state)},
     handled_{state_.index()},
     outstanding_{handled_},
     restore_until_{restore_until},
     began_{handled_},
-    single_until_{std::min(last, std::max(handled_, restore_until) + single_entries_max)} {}
+    single_until_{std::min(last, std::max(handled_, restore_until) + single_entries_max)},
+    machine_version_{machine_version} {}
 
 void delivery_core::push(std::vector<entry> committed) {
   for (auto& next : committed) {
     auto index = next.index;
-    if (index > skip_until_ && state_.commit_if_plain(next))
+    if (state_.commit_if_plain(next))
       continue;
+    auto may_deliver = next.kind == entry_kind::command || next.kind == entry_kind::decision;
     auto effect = state_.commit(std::move(next));
-    if (effect.deliver && index > skip_until_)
+    if (may_deliver && !effect.deliver)
+      record_.note(index, entry_fate::passed);
+    if (state_.machine_version() != versions_.rbegin()->second)
+      versions_.emplace(index, state_.machine_version());
+    if (effect.deliver)
       next = std::move(*effect.deliver);
     else
       next = silent_entry(index);
@@ -49,15 +67,19 @@ void delivery_core::push(std::vector<entry> committed) {
 }
 
 std::optional<delivery_batch> delivery_core::next() {
-  if (outstanding_ != handled_ || waiting_.empty() || left_out_.contains(queued().front().index))
+  if (outstanding_ != handled_ || waiting_.empty() || left_out_.contains(queued().front().index) || is_too_old())
     return std::nullopt;
   delivery_batch batch;
   batch.restore = queued().front().index <= restore_until_;
+  batch.version = version_at(queued().front().index);
+  auto next_raise = versions_.upper_bound(queued().front().index);
   std::size_t count = 0;
   for (const auto& next : queued()) { // after `skip_silent`, the first one needs delivery
     auto is_step = next.kind == entry_kind::control;
     auto is_alone = needs_delivery(next) && (is_step || (!batch.restore && next.index <= single_until_));
     if ((next.index <= restore_until_) != batch.restore || (is_alone && count > 0) || left_out_.contains(next.index))
+      break;
+    if (next_raise != versions_.end() && next.index == next_raise->first)
       break;
     outstanding_ = next.index;
     ++count;
@@ -65,7 +87,11 @@ std::optional<delivery_batch> delivery_core::next() {
       break;
   }
   batch.entries = take_waiting(count);
-  std::erase_if(batch.entries, [](const entry& each) { return !needs_delivery(each); });
+  std::erase_if(batch.entries, [this](const entry& each) { return !needs_delivery(each); });
+  sent_.clear();
+  for (const auto& each : batch.entries)
+    sent_.push_back({each.index, each.time});
+  sent_step_ = batch.entries.front().kind == entry_kind::control;
   only_ = batch.entries.size() == 1 ? batch.entries.front().index : log_index{};
   return batch;
 }
@@ -84,7 +110,73 @@ std::vector<entry> delivery_core::take_waiting(std::size_t count) {
   return taken;
 }
 
-void delivery_core::stopped(std::vector<entry> rest) {
+// -- results --------------------------------------------------------------------------------------------------------
+
+void delivery_core::answered(std::span<const entry_result> results) {
+  note_sent(outstanding_ + 1, results);
+  handled_ = outstanding_;
+  skip_silent();
+}
+
+void delivery_core::pass() {
+  passed_.insert(only_);
+  entry_result removed{only_, removal_of(only_).answer, true};
+  answered({&removed, 1});
+}
+
+void delivery_core::note_sent(log_index before, std::span<const entry_result> results) {
+  std::vector<entry_result> sorted;
+  if (!std::ranges::is_sorted(results, {}, &entry_result::index)) {
+    sorted.assign(results.begin(), results.end());
+    std::ranges::stable_sort(sorted, {}, &entry_result::index);
+    results = sorted;
+  }
+  for (auto each : sent_)
+    if (!sent_step_ && each.index > handled_ && each.index < before) { // a snapshot may have come since
+      auto result = result_at(each.index, results);
+      note_result(each, &result);
+    }
+}
+
+/// The entry is removed, or the state machine has applied it before the start.
+void delivery_core::note_undelivered(sent_entry which) {
+  std::optional<payload_result> result;
+  if (is_left_out(which.index))
+    result = removal_of(which.index);
+  else if (stored_ && which.index > stored_->after && !left_out_.contains(which.index))
+    result = result_at(which.index, stored_->results);
+  note_result(which, result ? &*result : nullptr);
+}
+
+void delivery_core::note_result(sent_entry which, const payload_result* result) {
+  state_.note_result(which.ticket, result);
+  if (result == nullptr || result->refused)
+    record_.note(which.index, result == nullptr ? entry_fate::unknown : entry_fate::passed);
+  if (which.ticket != latest_.ticket || which.ticket.time == 0) {
+    if (latest_.last && !latest_.record.is_plain())
+      answers_.emplace_hint(answers_.end(), latest_.last, std::move(latest_));
+    latest_ = {which.ticket, {}};
+  }
+  latest_.last = which.index;
+  ++latest_.record.entries;
+  latest_.record.add(result);
+}
+
+void delivery_core::explain(log_index index, const std::optional<entry_origin>& result_of,
+                            propose_result& result) const {
+  auto earlier = answers_.find(index);
+  const auto& found = earlier != answers_.end() ? earlier->second : latest_;
+  if (found.last == index && found.ticket == result.ticket)
+    found.record.explain(result);
+  else if (result_of)
+    state_.explain(*result_of, result);
+}
+
+// -- entries that are not delivered -----------------------------------------------------------------------------------
+
+void delivery_core::stopped(std::vector<entry> rest, std::span<const entry_result> results) {
+  note_sent(rest.front().index, results);
+  sent_ = {{rest.front().index, rest.front().time}};
   if (outstanding_ > rest.back().index)
     rest.push_back(silent_entry(outstanding_));
   if (!gave_up_)
@@ -107,18 +199,21 @@ log_index delivery_core::leave_out(const std::vector<skipped_entry>& all, log_in
   return {};
 }
 
-void delivery_core::skip_until(log_index index) {
+void delivery_core::skip_until(log_index index, std::optional<stored_results> stored) {
   skip_until_ = index;
   began_ = std::max(began_, index);
-  for (auto& next : waiting_)
-    if (next.index <= index)
-      next = silent_entry(next.index);
+  stored_ = std::move(stored);
+  if (stored_)
+    std::ranges::stable_sort(stored_->results, {}, &entry_result::index);
   if (outstanding_ == handled_)
     skip_silent();
 }
 
 void delivery_core::installed(replicated_state state) {
   state_ = std::move(state);
+  state_.take_record(); // of another replica
+  record_ = applied_record{state_.index()};
+  versions_ = {{log_index{}, state_.machine_version()}};
   handled_ = outstanding_ = skip_until_ = taken_over_ = began_ = state_.index();
   take_waiting(queued().size());
   gave_up_ = false;
@@ -133,9 +228,13 @@ void delivery_core::skip_silent() {
     handled_ = outstanding_ = next.index;
     if (needs_delivery(next))
       passed_.insert(handled_);
+    if (next.kind == entry_kind::command)
+      note_undelivered({next.index, next.time});
     ++count;
   }
   take_waiting(count);
+  if (!is_ahead())
+    stored_.reset();
 }
 
 } // namespace kommander

@@ -30,8 +30,7 @@ public:
     if (auto done = std::min(out.commit, delivered); done >= commit_hint_ + commit_hint_step)
       hint = commit_hint_ = done;
     partition_write work{replica_.id, out.state, out.truncate_from, std::move(out.append), hint, out.install, {}};
-    if (out.install)
-      work.kept = std::exchange(installed_state_, std::nullopt); // empty if the state machine already had the state
+    work.kept = std::exchange(installed_state_, std::nullopt); // empty if the state machine already had the state
     caf::anon_send(writer_, wal_write{std::move(work), out.write, client()});
   }
 

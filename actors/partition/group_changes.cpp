@@ -48,7 +48,7 @@ void group_changes::handle(const group_request& request, const responder<group_r
     return replica_.refuse(to, {status::stale_membership, std::move(old)});
   auto current = describe(status::success);
   auto reached = current.settled && current.voters == request.voters && current.learners == request.learners;
-  if (reached && !current.learners.empty())
+  if ((reached || !request.has_goal) && !current.learners.empty())
     describe_learners(current, peers_());
   if (!request.has_goal || reached)
     return to(std::move(current));
@@ -125,12 +125,12 @@ std::optional<operation_result> group_changes::refuse_handover(node_id target) c
   auto name = replica_.links.short_name(target);
   if (!group.settled || moves_.is_moving())
     return {{status::active_proposal, "its group or its content is being changed"}};
+  if (auto reason = refuse_target(target); !reason.empty())
+    return {{status::errored, std::move(reason)}};
   if (std::ranges::binary_search(group.learners, target))
     return {{status::member_not_found, name + " is still a learner in it; repeat the request soon"}};
   if (!std::ranges::binary_search(group.voters, target))
     return {{status::member_not_found, name + " does not vote in it"}};
-  if (auto reason = refuse_target(target); !reason.empty())
-    return {{status::errored, std::move(reason)}};
   auto peer = std::ranges::find(group.peers, target, &group_peer::node);
   if (peer == group.peers.end() || !peer->known || peer->lag > handover_lag_max || liveness_.suspects(target))
     return {{status::errored, name + " does not answer, or lacks too many of its entries"}};
@@ -140,6 +140,8 @@ std::optional<operation_result> group_changes::refuse_handover(node_id target) c
 /// Returns the reason why this leader does not transfer to `target`. Empty: it may.
 std::string group_changes::refuse_target(node_id target) const {
   const auto& core = replica_.core();
+  if (auto map = replica_.links.map(); map && map->roster.is_read_only(target))
+    return replica_.links.short_name(target) + " is a read-only member, and never leads: name a voter";
   if (!core.is_leader() || target == core.options().self || !core.is_in_maintenance(target))
     return {};
   return replica_.links.short_name(target) + " is in maintenance, and takes no leaderships until its end";

@@ -1,6 +1,7 @@
 /// Report of a partition to its node about its leader.
 #pragma once
 
+#include "actors/replicated/ownership.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -18,6 +19,8 @@ struct leadership {
   /// True if this node votes in the last configuration of its log, which is committed. So it has all earlier entries.
   bool votes = false;
   log_index restoring = {}; ///< Last applied entry, until the replica is restored. Then 0.
+  /// Keys of this node's workers, also during a transfer. Unset: the node does not lead, or its state machine lacks the keys.
+  std::optional<served_keys> serves = {};
 
   friend bool operator==(const leadership&, const leadership&) = default;
 };

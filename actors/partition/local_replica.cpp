@@ -1,5 +1,7 @@
 #include "actors/partition/local_replica.hpp"
 
+#include "actors/partition/term_fence.hpp"
+
 namespace kommander {
 
 local_replica::local_replica(caf::scheduled_actor& self, replica_owner& owner, const partition_parts& parts)
@@ -27,6 +29,7 @@ bool local_replica::propose(propose_input input) {
   for (const auto& proposed : input.entries)
     weight += proposed.payload.size() + 1;
   auto last = core_.log().last();
+  input.steady_time = steady_time();
   step(std::move(input));
   if (core_.log().last() <= last)
     return false;
@@ -53,6 +56,8 @@ void local_replica::flush(const std::function<bool(raft_core&)>& round) {
     has_more = round(core_) || inputs_ > 0;
   }
   flushing_ = false;
+  if (auto has_leader = static_cast<bool>(core_.leader_id()); has_leader != steady.runs())
+    steady.run(has_leader, now());
 }
 
 // -- time -----------------------------------------------------------------------------------------------------------
@@ -140,6 +145,15 @@ std::optional<operation_result> local_replica::refuse_stopped() const {
   if (!failure_.empty())
     return operation_result{status::errored, failure_};
   return std::nullopt;
+}
+
+std::optional<operation_result> local_replica::refuse_term(raft_term expected) const {
+  auto code = judge_term(core_, expected);
+  if (code == status::success)
+    return std::nullopt;
+  return operation_result{code, "expected_term is " + to_string(expected) + ", but " + name() + " has term "
+                                  + to_string(core_.current_term())
+                                  + "; read the state again, and decide with the present term"};
 }
 
 std::string local_replica::explain(status code) const {

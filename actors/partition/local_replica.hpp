@@ -11,6 +11,7 @@
 #include "actors/common/times.hpp"
 #include "actors/partition/append_batcher.hpp"
 #include "actors/partition/awake_partitions.hpp"
+#include "actors/partition/stopwatch.hpp"
 
 namespace kommander {
 
@@ -22,10 +23,10 @@ using responder = std::function<void(Result)>;
 class replica_owner {
 public:
   virtual void on_failure() = 0;
-  virtual void on_halt() = 0;                     ///< The state machine gets no further entries.
-  virtual void on_applied(log_index durable) = 0; ///< It has applied entries. `durable` 0: no news.
-  virtual void after_delivery() = 0;              ///< Delivery may continue for another reason.
-  virtual void continue_stop() = 0;               ///< The stop has one answer less to wait for.
+  virtual void on_halt() = 0;                        ///< The state machine gets no further entries.
+  virtual void on_applied(const applied& reply) = 0; ///< It has applied entries.
+  virtual void after_delivery() = 0;                 ///< Delivery may continue for another reason.
+  virtual void continue_stop() = 0;                  ///< The stop has one answer less to wait for.
 
 protected:
   ~replica_owner() = default;
@@ -49,6 +50,11 @@ public:
   /// Returns the time on a clock that stands still while the partition waits for its busy node.
   [[nodiscard]] time_point own_time() const {
     return pace_.own_time(now());
+  }
+
+  /// Returns the present reading for `entry::steady_time`.
+  [[nodiscard]] duration steady_time() const {
+    return steady.read(now());
   }
 
   // -- inputs and output ------------------------------------------------------------------------------------------
@@ -150,6 +156,9 @@ public:
   /// Returns the error of a partition that is stopping or has failed; empty while it works.
   [[nodiscard]] std::optional<operation_result> refuse_stopped() const;
 
+  /// Returns the error for a request that expects another term than the present one. `expected` 0: any term.
+  [[nodiscard]] std::optional<operation_result> refuse_term(raft_term expected) const;
+
   /// Answers with an error and the known leader.
   template <class Result>
   void refuse(const responder<Result>& to, operation_result why) const {
@@ -178,6 +187,7 @@ public:
   crowd_log& log;
   node_clock& ticket_clock;
   append_batcher batcher;
+  stopwatch steady;
 
 private:
   void count_input();
@@ -195,6 +205,13 @@ private:
   bool flush_asked_ = false;
   bool flushing_ = false;
 };
+
+/// Returns the end of a remedy: ": kommanderctl reseed n1 7".
+inline std::string reseed_advice(const local_replica& replica) {
+  auto self = replica.core().options().self;
+  auto name = replica.links.known_name(self);
+  return ": kommanderctl reseed " + (name.empty() ? "NODE" : name) + " " + to_string(replica.id);
+}
 
 /// Returns the index of the kept state. The state machine holds everything up to it, and delivery begins after it.
 inline log_index kept_index(const recovered_partition& recovered) noexcept {

@@ -16,6 +16,8 @@ void log_compactor::compact() {
     choose_tail();
   while (auto next = replica_.works() ? plan.next() : std::nullopt) {
     state_ = std::move(next->keep);
+    if (state_) // the state machine has answered since the capture
+      state_->data = machine_.delivery.complete(state_->data, state_->index);
     auto before = replica_.core().log().boundary();
     if (next->up_to)
       replica_.step(compact_input{next->up_to});
@@ -34,6 +36,8 @@ void log_compactor::on_compacted(const wal_compacted& result) {
     return;
   if (result.failure.empty()) {
     plan.ended(replica_.core().log().boundary().index);
+    machine_.results_kept = plan.kept();
+    machine_.delivery.compacted(replica_.core().log().boundary().index);
   } else {
     plan.failed(replica_.now());
     replica_.wake(); // a tick repeats the write
@@ -45,7 +49,7 @@ void log_compactor::choose_tail() {
   const auto& core = replica_.core();
   watch_.look(core, std::min(core.applied_index(), machine_.delivery.handled()), exports_, replica_.now());
   auto is_low = disk_.is_low();
-  const auto& needs = watch_.needs(core, exports_, grace_, replica_.now());
+  const auto& needs = watch_.needs(core, exports_, grace_, replica_.now(), replica_.links.map().get());
   auto chosen = tail_.choose(needs, plan.sizes(), plan.kept(), is_low);
   plan.hurry(is_low);
   plan.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);

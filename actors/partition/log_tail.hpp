@@ -2,7 +2,7 @@
 ///
 /// A tail helps a follower only if it is complete. So the log keeps all entries that a follower lacks, or none for it:
 ///  - Up to `log_tail_bytes_max` per partition, as far as the budget of the node has room.
-///  - A follower that does not answer gets only half of that budget. The other half stays for those that live.
+///  - Silent followers and read-only members get only half of that budget. The other half stays for live voters.
 ///  - During and after a snapshot, the tail may be larger by the size of that snapshot and by `compact_every_bytes`.
 ///    A second snapshot would cost more. The number of transfers bounds these bytes.
 ///  - On a disk that is nearly full, only a snapshot keeps entries, up to `compact_every_bytes`.
@@ -22,7 +22,7 @@ namespace kommander {
 /// Entries that a follower needs.
 struct tail_need {
   log_index after;      ///< It needs the entries after this one.
-  bool is_away = false; ///< True if it does not answer.
+  bool is_away = false; ///< True if it does not answer, or is a read-only member.
   /// Bytes of the snapshot that it receives, or after which it catches up. Unset: there is none.
   std::optional<std::uint64_t> snapshot_bytes = {};
   node_id receiver = {}; ///< The follower, if the transfer runs. 0: no transfer.

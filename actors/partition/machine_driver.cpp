@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <span>
 
+#include "actors/replicated/roster_steps.hpp"
+
 namespace kommander {
 
 namespace {
@@ -13,10 +15,7 @@ constexpr std::uint64_t ahead_bytes_max = std::uint64_t{1} << 20;
 /// Maximum size of the entries that wait in memory for a stopped state machine.
 constexpr std::uint64_t kept_bytes_max = std::uint64_t{64} << 20;
 
-/// Number of refused entries with a reason that their callers may still ask for.
-constexpr std::size_t refusals_max = 4096;
-
-/// Maximum bytes of a refusal or of an exception's text. They may quote a whole payload.
+/// Maximum bytes of an exception's text. It may quote a whole payload.
 constexpr std::size_t quoted_bytes_max = 1024;
 
 /// Pause between transfers of leadership. It grows, because all replicas may have stopped at the same entry.
@@ -37,7 +36,7 @@ replicated_state kept_state_of(const partition_parts& parts) {
 
 machine_driver::machine_driver(local_replica& replica, replica_owner& owner, const partition_parts& parts)
   : handles{parts.machine},
-    delivery{kept_state_of(parts), parts.recovered.commit, parts.recovered.last},
+    delivery{kept_state_of(parts), parts.recovered.commit, parts.recovered.last, parts.machine.version},
     replica_{replica},
     owner_{owner},
     apply_times_{parts.counters->applies},
@@ -87,16 +86,13 @@ std::optional<entry> machine_driver::deliver_next() {
   auto batch = delivers_ && !halt_ ? delivery.next() : std::nullopt;
   if (!batch)
     return std::nullopt;
-  outstanding_.clear();
-  for (const auto& next : batch->entries)
-    outstanding_.push_back({next.index, next.time});
   delivered_at_ = replica_.now();
   auto is_control = batch->entries.front().kind == entry_kind::control;
   outstanding_type_ = is_control ? "drop_range" : batch->entries.front().type; // no other step ends in `on_thrown`
   if (is_control)
     return std::move(batch->entries.front());
   ask<applied>(
-    handles.plain, apply_entries{replica_.id, std::move(batch->entries), batch->restore},
+    handles.plain, apply_entries{replica_.id, std::move(batch->entries), batch->restore, results_kept, batch->version},
     [this](const applied& reply) { on_applied(reply); }, [this](const caf::error& reason) { on_apply_error(reason); });
   return std::nullopt;
 }
@@ -105,7 +101,7 @@ void machine_driver::on_applied(const applied& reply) {
   if (reply.stop)
     return on_stopped(reply);
   if (replica_.is_stopping() && replica_.failure().empty()) {
-    delivery.answered();
+    delivery.answered(reply.results);
     return owner_.continue_stop();
   }
   if (!replica_.works())
@@ -113,22 +109,20 @@ void machine_driver::on_applied(const applied& reply) {
   apply_times_.note(since_delivery());
   if (reply.state_bytes != 0)
     state_bytes = reply.state_bytes;
-  note_refusals(reply);
-  delivery.answered();
-  owner_.on_applied(reply.durable_index);
+  report_refusals(reply);
+  delivery.answered(reply.results);
+  owner_.on_applied(reply);
 }
 
 /// The entries before the exception count as applied. The error then names one entry.
 void machine_driver::on_stopped(const applied& reply) {
   const auto& rest = reply.stop->rest;
-  auto is_end =
-    !rest.empty() && rest.front().index > delivery.handled() // a snapshot may have come since
-    && rest.size() <= outstanding_.size()
-    && std::ranges::equal(rest, std::span{outstanding_}.last(rest.size()), {}, &entry::index, &known_entry::index);
+  auto is_end = !rest.empty() && rest.front().index > delivery.handled() // a snapshot may have come since
+                && rest.size() <= delivery.sent().size()
+                && std::ranges::equal(rest, delivery.sent().last(rest.size()), {}, &entry::index, &sent_entry::index);
   if (is_end && replica_.failure().empty()) {
-    note_refusals(reply);
-    delivery.stopped(rest);
-    outstanding_ = {{rest.front().index, rest.front().time}};
+    report_refusals(reply);
+    delivery.stopped(rest, reply.results);
     outstanding_type_ = rest.front().type;
   }
   on_apply_error(
@@ -148,31 +142,19 @@ void machine_driver::on_apply_error(const caf::error& reason) {
     return on_thrown(*thrown);
   auto text = text_of(reason);
   replica_.log.error("{}: the state machine refused entries {} to {}: {}", replica_.name(),
-                     outstanding_.front().index.value(), outstanding_.back().index.value(), text);
+                     delivery.sent().front().index.value(), delivery.sent().back().index.value(), text);
   applied all;
-  for (const auto& each : outstanding_)
-    all.failures.push_back({each.index, text});
-  note_refusals(all);
-  delivery.answered();
+  for (const auto& each : delivery.sent())
+    all.results.push_back({each.index, bytes{text}, true});
+  report_refusals(all);
+  delivery.answered(all.results);
   owner_.after_delivery();
 }
 
-/// Followers keep the reasons too, because a caller may repeat its proposal at the next leader.
-void machine_driver::note_refusals(const applied& reply) {
-  while (refusals_.size() > refusals_max)
-    refusals_.erase(refusals_.begin());
-  for (const auto& bad : reply.failures) {
-    replica_.tell(replication_error{replica_.id, bad.index, bad.reason});
-    auto found = std::ranges::lower_bound(outstanding_, bad.index, {}, &known_entry::index);
-    if (found != outstanding_.end() && found->index == bad.index)
-      refusals_.try_emplace(found->ticket, bad.reason, 0, quoted_bytes_max);
-  }
-}
-
-propose_result machine_driver::with_refusal(propose_result result) const {
-  if (auto found = refusals_.find(result.ticket); found != refusals_.end() && result.code == status::success)
-    result.reason = found->second;
-  return result;
+void machine_driver::report_refusals(const applied& reply) {
+  for (const auto& each : reply.results)
+    if (each.refused)
+      replica_.tell(replication_error{replica_.id, each.index, std::string{each.answer.view()}});
 }
 
 log_index machine_driver::settled() const noexcept {
@@ -195,6 +177,18 @@ std::optional<operation_result> machine_driver::refuse_now() const {
   return operation_result{code, replica_.explain(code) + replica_.hint_for(code)};
 }
 
+bool machine_driver::check_version(std::uint32_t version) {
+  if (version <= handles.version)
+    return true;
+  replica_.fail(replica_.name() + " cannot continue: this node " + why_machine_too_old(handles.version, version));
+  return false;
+}
+
+std::optional<std::uint32_t> machine_driver::version_for_query() const {
+  auto version = delivery.version_of_machine();
+  return imported_version > version ? std::nullopt : version;
+}
+
 void machine_driver::publish_map() {
   const auto& map = state().map().map();
   if (replica_.id || map.version <= published_map_)
@@ -204,6 +198,11 @@ void machine_driver::publish_map() {
 }
 
 void machine_driver::observe_state() const {
+  replica_.steady.set(state().steady_time(), replica_.now());
+  observe_tickets();
+}
+
+void machine_driver::observe_tickets() const {
   replica_.ticket_clock.observe({(state().milliseconds() + 1) << hlc_timestamp::counter_bits, 0}, replica_.now());
 }
 
@@ -212,7 +211,7 @@ void machine_driver::observe_state() const {
 void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
   const auto& core = replica_.core();
   replica_.log.error("{}", reason);
-  auto ticket = at ? outstanding_.front().ticket : hlc_timestamp{};
+  auto ticket = at ? delivery.sent().front().ticket : hlc_timestamp{};
   halt_ = machine_halt{cause, std::move(reason), at, ticket, replica_.now(), handover_pause_min};
   if (cause == halt_cause::refused_import && core.is_leader()) // a rollback follows, which a transfer would only delay
     halt_->next_handover += core.options().proposal_timeout;
@@ -230,7 +229,8 @@ void machine_driver::halt_for_lack() {
   halt(halt_cause::lacking,
        "the state machine of this node lacks compacted entries of partition 0, and no member could export them. It "
        "receives no further entries of partition 0; use other partitions for the application's data, or a "
-       "full_state_machine on all nodes. When the members export, start this node again with empty directories");
+       "full_state_machine on all nodes. When the members export, take the leader's state"
+         + reseed_advice(replica_));
 }
 
 void machine_driver::on_ended(const std::string& why) {
@@ -240,14 +240,14 @@ void machine_driver::on_ended(const std::string& why) {
 }
 
 void machine_driver::on_thrown(const std::string& thrown) {
-  auto is_known = outstanding_.size() == 1;
-  auto first = outstanding_.front().index;
+  auto is_known = delivery.sent().size() == 1;
+  auto first = delivery.sent().front().index;
   auto where = is_known ? "entry " + to_string(first) + " (type \"" + outstanding_type_ + "\")"
-                        : "one of the entries " + to_string(first) + " to " + to_string(outstanding_.back().index);
+                        : "one of the entries " + to_string(first) + " to " + to_string(delivery.sent().back().index);
   auto remedy =
     is_known ? "start the node with a corrected state machine, or remove the entry on all nodes with "
                "rollback_proposal and its ticket, or with: kommanderctl rollback "
-                 + to_string(replica_.id) + " " + to_string(outstanding_.front().ticket)
+                 + to_string(replica_.id) + " " + to_string(delivery.sent().front().ticket)
              : "restart each node with this error: it then delivers the entries one at a time, and names the entry. "
                "A state machine that uses apply_each needs no restart for this";
   auto reason = "the state machine has thrown at " + where + " of " + replica_.name() + ": "
@@ -263,7 +263,8 @@ void machine_driver::check_skips() {
     return halt_or_fail(halt_cause::doubted,
                         "entry " + to_string(was_applied) + " of " + replica_.name()
                           + " was removed, but the state machine of this node has applied it. Restart this node; if "
-                            "its state machine stores its data, also delete them");
+                            "its state machine stores its data, take the leader's state instead"
+                          + reseed_advice(replica_));
   if (!halted_by(halt_cause::thrown) || !halt_->entry || !delivery.may_pass())
     return;
   auto which = "entry " + to_string(halt_->entry);
@@ -274,7 +275,6 @@ void machine_driver::check_skips() {
   }
   replica_.log.warn("{}: {} is removed; the state machine continues with the next entry", replica_.name(), which);
   last_skip_ = {halt_->entry, halt_->ticket};
-  refusals_.try_emplace(halt_->ticket, which + " is removed: the state machine has thrown");
   resume();
   delivery.pass();
 }
@@ -294,7 +294,8 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
     halt_->handover = new_id();
     replica_.step(transfer_input{halt_->handover, {}});
   }
-  if (!watch_.look(core.applied_index(), core.commit_index(), replica_.own_time()))
+  auto due = core.wants_state() ? core.applied_index() : core.commit_index(); // a reseed holds the entries back
+  if (!watch_.look(core.applied_index(), due, replica_.own_time()))
     return;
   if (watch_.hangs()) {
     auto waits = std::chrono::duration_cast<std::chrono::milliseconds>(watch_.waits(replica_.own_time()));

@@ -106,9 +106,6 @@ public:
   /// the state machine has stopped: the log can then still accept a decision about the entry.
   [[nodiscard]] log_index settled() const noexcept;
 
-  /// Adds the reason to a success if the state machine has refused the proposal.
-  [[nodiscard]] propose_result with_refusal(propose_result result) const;
-
   /// Returns why this replica takes no request for its leader now. Empty: it takes them.
   [[nodiscard]] std::optional<operation_result> refuse_now() const;
 
@@ -118,11 +115,20 @@ public:
     return delivery.state();
   }
 
+  /// Fails the replica, and returns false, if the state machine lacks this version.
+  bool check_version(std::uint32_t version);
+
+  /// Returns the version for a `machine_query`. Unset: not known for a moment.
+  [[nodiscard]] std::optional<std::uint32_t> version_for_query() const;
+
   /// Reports a new map of partition 0 to the node.
   void publish_map();
 
-  /// Raises the clock for tickets above all times in the state.
+  /// Continues both clocks from a state that has come from the disk or from a snapshot.
   void observe_state() const;
+
+  /// Makes the node's next tickets later than all entries of the state.
+  void observe_tickets() const;
 
   /// True if this node can export a snapshot. That needs no state machine if it has received no entry. Partition 0 can
   /// always export the library's state.
@@ -192,18 +198,15 @@ public:
 
   const machine_handle& handles;
   delivery_core delivery;
-  std::uint64_t state_bytes = 0; ///< Last report of the state machine.
+  std::uint64_t state_bytes = 0;      ///< Last report of the state machine.
+  std::uint32_t imported_version = 0; ///< Version of a snapshot while the state machine has its last part. 0: none.
+  log_index results_kept;             ///< Index of the kept state on the disk. 0: no news.
 
 private:
-  struct known_entry {
-    log_index index;
-    hlc_timestamp ticket;
-  };
-
   void send_question(const caf::strong_actor_ptr& machine, caf::message question, cafx::answer_handler answered);
   void on_stopped(const applied& reply);
   void on_thrown(const std::string& thrown);
-  void note_refusals(const applied& reply);
+  void report_refusals(const applied& reply);
   void note_successor();
 
   local_replica& replica_;
@@ -214,13 +217,11 @@ private:
   time_point answered_at_{}; ///< Last answer, or first open question after a pause.
   bool delivers_ = false;
   bool is_abandoned_ = false;
-  std::uint64_t ahead_bytes_ = 0;                 ///< Upper bound for the size of the entries that are not applied.
-  std::vector<known_entry> outstanding_;          ///< Entries of the last message to the state machine …
-  std::string outstanding_type_;                  ///< … the type of the first one …
-  time_point delivered_at_{};                     ///< … and the time of the message.
-  std::map<hlc_timestamp, std::string> refusals_; ///< Reasons of the state machine for the last refusals, by ticket.
+  std::uint64_t ahead_bytes_ = 0; ///< Upper bound for the size of the entries that are not applied.
+  std::string outstanding_type_;  ///< Type of the first entry in the last message to the state machine …
+  time_point delivered_at_{};     ///< … and the time of the message.
   std::optional<machine_halt> halt_;
-  known_entry last_skip_;
+  sent_entry last_skip_;
   map_version published_map_;
 };
 

@@ -20,7 +20,8 @@ public:
       disk_{*parts.disk},
       configs_{parts.recovered.configs},
       cluster_{parts.cluster},
-      former_clusters_{parts.former_clusters} {}
+      former_clusters_{parts.former_clusters},
+      restarts_for_reseed_{!parts.former_failure.empty()} {}
 
   /// Asks a `full_state_machine` for its durable index. Delivery waits for the answer.
   void begin() {
@@ -35,7 +36,9 @@ public:
         on_durable_state(reply, delivered);
     };
     auto refused = [this](const caf::error& why) {
-      if (replica_.works() && (replica_.id || !machine_.halted()))
+      if (replica_.works() && replica_.id && restarts_for_reseed_)
+        on_durable_state({}, {}); // the import may replace damaged data
+      else if (replica_.works() && (replica_.id || !machine_.halted()))
         machine_.halt_or_fail(halt_cause::doubted,
                               machine_.name() + " did not report its durable index: " + machine_.text_of(why));
     };
@@ -78,14 +81,14 @@ private:
     auto needed = std::min(kept, delivered);
     if (!replica_.id && durable < std::max(machine_.state().lacks(), needed))
       return machine_.halt_for_lack();
-    if (durable < needed)
+    if (durable < needed && !restarts_for_reseed_)
       return replica_.fail(
         machine_.name() + " holds entries up to " + to_string(durable) + ", but this node's log begins after "
         + to_string(kept)
-        + " and may lack the entries in between; give the state machine its data back, or start the node with an "
-          "empty directory for its log and its state, if a majority of the other replicas works");
+        + " and may lack the entries in between; give the state machine its data back, or take the leader's state"
+        + reseed_advice(replica_));
     compactor_.plan.machine_holds(durable);
-    machine_.delivery.skip_until(durable);
+    machine_.delivery.skip_until(durable, reply.results);
     replica_.step(machine_holds_input{jumps ? std::max(durable, core.log().last() + 1) : durable});
     if (jumps && core.applied_index() < core.log().last())
       replica_.step(jump_input{});
@@ -107,6 +110,8 @@ private:
   const std::vector<entry>& configs_; ///< Configurations in the log at the start.
   std::uint64_t cluster_;
   const std::vector<std::uint64_t>& former_clusters_;
+  bool
+    restarts_for_reseed_; ///< True if the replica applies nothing to the old state, and fails again without a new one.
 };
 
 } // namespace kommander

@@ -7,11 +7,13 @@
 
 #include "actors/partition/commit_queue.hpp"
 #include "actors/partition/delivery_batcher.hpp"
+#include "actors/partition/feed_service.hpp"
 #include "actors/partition/group_changes.hpp"
 #include "actors/partition/machine_start.hpp"
 #include "actors/partition/proposal_admission.hpp"
 #include "actors/partition/read_service.hpp"
 #include "actors/partition/replica_reports.hpp"
+#include "actors/partition/reseeding.hpp"
 #include "actors/partition/snapshot_transfer.hpp"
 
 namespace kommander {
@@ -42,6 +44,8 @@ public:
     monitor(parts_.machine.plain);
     replica_.start(std::move(parts_.maintenance));
     machine_.publish_map();
+    if (machine_.check_version(machine_.state().machine_version()))
+      reseed_.start();
     start_.begin();
     flush();
     // CAF tries the handlers in this order.
@@ -54,6 +58,7 @@ public:
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
       [this](const disk_worsened&) { proposals_.on_disk_worsened(); },
+      [this](const machine_version_rose&) { proposals_.raise_version(); },
       [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
       [this](const ticket_alarm&) { on_ticket_alarm(); },
       [this](wal_read_done& x) { on_read(x); },
@@ -79,6 +84,9 @@ public:
       [this](const snapshot_turn&) { replica_.flush_soon(); }, // each flush continues the exports
       [this](const end_copy& x) { copies_.handle(x); },
       [this](const copy_log& x) { return serve<log_part>(copies_, x); },
+      [this](const read_applied& x) { return serve<applied_page>(feeds_, x); },
+      [this](const feed_turn&) { feeds_.on_alarm(); },
+      [this](const reseed& x) { return serve<operation_result>(reseed_, x); },
     };
   }
 
@@ -135,6 +143,7 @@ private:
       } else if (const auto* beat = std::get_if<heartbeat>(&message.body)) {
         watch_.note_unneeded(beat->unneeded);
         reports_.note_heartbeat(*beat);
+        reseed_.note_heartbeat(*beat);
       } else if (const auto* answer = std::get_if<snapshot_reply>(&message.body)) {
         if (answer->answer == snapshot_answer::refused && core_.is_leader() && core_.needs_snapshot(message.from))
           watch_.note_problem(message.from, "it has refused the last snapshot; its own log has the reason");
@@ -150,12 +159,13 @@ private:
 
   void on_written(const wal_written& written) {
     writes_.on_written(written);
+    reseed_.note_written(written);
     if (replica_.is_stopping())
       written.failure.empty() ? continue_stop() : quit();
   }
 
   void on_read(wal_read_done& found) {
-    if (copies_.take_read(found))
+    if (copies_.take_read(found) || feeds_.take_read(found))
       return;
     if (replica_.works() && !found.failure.empty())
       replica_.log.error("{}: entries from {} could not be read: {}", replica_.name(), found.first.value(),
@@ -181,6 +191,7 @@ private:
     }
     auto is_idle = group_.tick();
     proposals_.expire_tickets();
+    proposals_.raise_version();
     writes_.watch();
     machine_.watch([this] { return replies_.new_id(); });
     proposals_.watch_room();
@@ -189,6 +200,7 @@ private:
     compactor_.plan.look(replica_.now());
     compactor_.compact();
     reports_.report_missing();
+    reseed_.tick();
     if (is_idle)
       release_memory();
     if (core_.has_output() || core_.is_quiesced() || committed_.may_push())
@@ -232,6 +244,7 @@ private:
 
   void carry_out(raft_output out) {
     writes_.write(out, machine_.delivery.handled());
+    reseed_.note_output(out.write, snapshots_.take_refusal());
     send_messages(std::move(out.messages));
     for (const auto& reply : out.replies) {
       moves_.note_reply(reply);
@@ -246,6 +259,7 @@ private:
     }
     if (!core_.configurations().skipped().empty())
       after_delivery(); // the decision to skip an entry may be committed now
+    feeds_.serve();
     for (const auto& read : out.reads)
       send(parts_.reader, wal_read{replica_.id, read.peer, read.first, read.last, read.bytes_max,
                                    caf::actor_cast<partition_actor>(this)});
@@ -257,7 +271,7 @@ private:
     parts_.writes->hold({backlog.entries, backlog.bytes});
     if (const auto* end = std::get_if<failed>(&core_.role()))
       replica_.fail(replica_.name() + ": " + end->reason);
-    else
+    else if (replica_.works())
       report();
   }
 
@@ -304,8 +318,10 @@ private:
 
   // -- the state machine ------------------------------------------------------------------------------------------
 
-  void on_applied(log_index durable) override {
-    compactor_.plan.handled(machine_.delivery.handled(), durable);
+  void on_applied(const applied& reply) override {
+    for (const auto& each : reply.results)
+      compactor_.plan.answered(sizeof each + each.answer.size());
+    compactor_.plan.handled(machine_.delivery.handled(), reply.durable_index);
     after_delivery();
   }
 
@@ -317,6 +333,8 @@ private:
 
   /// Reports the handled index to the core, and sends the next entries to the state machine.
   void after_delivery() override {
+    if (!machine_.check_version(machine_.state().machine_version()))
+      return;
     machine_.check_skips();
     moves_.check_refused_import();
     if (!replica_.works())
@@ -355,9 +373,9 @@ private:
     release_memory();
     set_ticket_alarm();
     auto x = describe();
-    if (x.votes && x.failure.empty() && !x.snapshot_required && x.compaction == compaction_obstacle::none
-        && x.counted_sessions < counted_sessions_max / 2)
-      parts_.sleep->rest({replica_.id, x.leader.id, x.log_bytes, x.state_bytes});
+    if ((x.votes || replica_.core().options().read_only) && x.failure.empty() && !x.snapshot_required
+        && x.compaction == compaction_obstacle::none && x.counted_sessions < counted_sessions_max / 2)
+      parts_.sleep->rest({replica_.id, x.leader.id, x.log_bytes, x.state_bytes, x.machine_version});
   }
 
   bool may_quiesce() {
@@ -365,7 +383,7 @@ private:
            && core_.next_deadline() == time_point::max() && !machine_.hangs()
            && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.rests()
            && !writes_.is_writing() && writes_.disk().is_calm()
-           && proposals_.next_expiry() != std::chrono::milliseconds{0};
+           && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.due_version() == 0;
   }
 
   /// Queues keep their memory only while entries arrive.
@@ -436,8 +454,10 @@ private:
   }
 
   void fail_callers(status code, const std::string& reason) {
+    reseed_.answer_all(code, reason);
     replies_.fail_all(code, reason);
     copies_.fail_all(code, reason);
+    feeds_.fail_all(code, reason);
     moves_.fail_all(code, reason);
   }
 
@@ -477,6 +497,7 @@ private:
   range_mover moves_{replica_, machine_, replies_};
   proposal_admission proposals_{replica_, machine_, replies_, moves_, parts_};
   group_changes group_{replica_, replies_, moves_, *parts_.sleep, [this] { return describe().peers; }};
+  reseeding reseed_{replica_, machine_, replies_, parts_};
   replica_watch watch_;
   snapshot_export exports_;
   log_compactor compactor_{replica_, machine_, writes_, watch_, exports_, parts_};
@@ -487,6 +508,9 @@ private:
     replica_, *this, machine_, compactor_, copies_, exports_, watch_, parts_, [this](duration pause) {
       delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), snapshot_turn{});
     }};
+  feed_service feeds_{replica_, machine_, parts_.reader, [this](duration pause) {
+                        delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), feed_turn{});
+                      }};
   replica_reports reports_{replica_, machine_, parts_};
   delivery_batcher deliveries_{parts_.options.apply_bytes_max, parts_.options.log_cache_bytes_max};
   bool was_removed_ = false;            ///< True if it stops because the partition was removed.

@@ -76,6 +76,9 @@ struct peer_suspected {
 /// A disk of this node has become low or full.
 struct disk_worsened {};
 
+/// The map has a higher version of the state machine than before.
+struct machine_version_rose {};
+
 /// Other members are in maintenance now. Also a part of `partition_parts`.
 struct maintenance_changed {
   std::shared_ptr<const std::vector<node_id>> nodes; ///< Members in maintenance, ascending.
@@ -86,6 +89,9 @@ struct flush_output {};
 
 /// The partition's message to itself: a ticket may have expired.
 struct ticket_alarm {};
+
+/// The partition's message to itself: the read of a feed may have waited for long enough.
+struct feed_turn {};
 
 /// A snapshot may continue: it has a place at the `snapshot_gate`, or the time for its next part has come.
 struct snapshot_turn {};
@@ -103,9 +109,10 @@ using partition_actor =
               operation_result(retain), operation_result(release), control_result(control_proposal),
               range_part(range_export), group_report(group_request), control_result(handover_request),
               partition_status(get_partition_status), query_result(query), void(peer_messages), void(partition_tick),
-              void(peer_suspected), void(disk_worsened), void(maintenance_changed), void(ticket_alarm),
-              void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done), void(batch_tick),
-              state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log), void(flush_output)>;
+              void(peer_suspected), void(disk_worsened), void(machine_version_rose), void(maintenance_changed),
+              void(ticket_alarm), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
+              void(batch_tick), state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log),
+              applied_page(read_applied), void(feed_turn), void(flush_output), operation_result(reseed)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -137,6 +144,8 @@ struct partition_parts : partition_settings {
   std::vector<std::uint64_t> former_clusters; ///< Former ids of the cluster, from before its recoveries.
   log_actor forwarder;          ///< Receives requests for which this node no longer leads. Invalid: they are refused.
   caf::weak_actor_ptr observer; ///< A `node_observer`. It is weak, so that an unused node can end.
+  std::string
+    former_failure; ///< Reason why the replica had failed, if it starts again for a reseed. Empty: a usual start.
 };
 
 /// Returns the cost of a request in the node's budget.
@@ -180,3 +189,5 @@ KOMMANDER_LOCAL_MESSAGE(20'385, kommander::delivery_tick)
 KOMMANDER_LOCAL_MESSAGE(20'456, kommander::disk_worsened)
 KOMMANDER_LOCAL_MESSAGE(20'397, kommander::snapshot_turn)
 KOMMANDER_LOCAL_MESSAGE(20'398, kommander::flush_output)
+KOMMANDER_LOCAL_MESSAGE(20'770, kommander::machine_version_rose)
+KOMMANDER_LOCAL_MESSAGE(20'746, kommander::feed_turn)

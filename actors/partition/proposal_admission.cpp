@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/replicated/version_raise.hpp"
+
 namespace kommander {
 
 namespace {
@@ -13,6 +15,13 @@ constexpr std::size_t expired_tickets_max = 128;
 
 /// Election timeouts between two transfers because of a full disk. Each one blocks reads for a moment.
 constexpr int room_handover_pause = 2;
+
+/// Longer times count as this one, which prevents overflows.
+constexpr std::chrono::milliseconds decide_within_max = std::chrono::years{1000};
+
+std::uint64_t microseconds_of(duration time) {
+  return static_cast<std::uint64_t>(time.count());
+}
 
 std::size_t weight_of(const std::string& type, const bytes& payload) {
   return entry{}.weight() + type.size() + payload.size();
@@ -28,6 +37,17 @@ struct open_batch {
   propose_batch_result result;
   std::size_t missing = 0;
 };
+
+/// Keeps the result of a batch small enough for the way to another process.
+void limit_answers(propose_batch_result& batch) {
+  std::size_t sum = 0;
+  for (auto& each : batch.results) {
+    auto size = each.answer.size() + (each.code == status::refused ? each.reason.size() : 0);
+    if (sum += size; size > 0 && sum > batch_answers_bytes_max)
+      each = {status::result_lost, each.ticket, each.index, each.leader,
+              "committed, but the answers are too large; use smaller batches"};
+  }
+}
 
 } // namespace
 
@@ -55,17 +75,21 @@ void proposal_admission::handle(propose& request, responder<propose_result> to) 
     counters_.count_proposal(early->code, cost.entries);
     return to(std::move(*early));
   }
+  if (request.not_before.time != 0
+      && !refuse_time(request.not_before)) // a repetition passes `answer_early` with any time
+    replica_.ticket_clock.observe(request.not_before, replica_.now());
   auto ticket = issue_ticket();
-  auto decide_within = static_cast<std::uint64_t>(request.decide_within.count());
-  auto decide_before = decide_within == 0 ? 0 : ticket.milliseconds() + decide_within;
+  auto decide_within = std::min(request.decide_within, decide_within_max);
+  auto decide_before = decide_within.count() == 0 ? 0 : microseconds_of(replica_.steady_time() + decide_within);
   auto kind = request.auto_commit ? entry_kind::command : entry_kind::prepared;
   std::vector<proposed_entry> entries;
   entries.reserve(request.payloads.size());
   if (closes_session(request))
     entries.push_back({ticket, entry_kind::noop, request.type, {}, {request.client, request.sequence}});
   for (auto& payload : request.payloads) {
-    auto content = request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key_hash);
-    entries.push_back({ticket, kind, request.type, std::move(content), {request.client, request.sequence}});
+    auto content = request.auto_commit ? std::move(payload) : prepare(decide_before, payload, request.key.hash());
+    entries.push_back(
+      {ticket, kind, request.type, std::move(content), {request.client, request.sequence}, request.key.hash()});
   }
   append(std::move(entries), replies::proposer{std::move(to)}, cost);
 }
@@ -87,20 +111,24 @@ void proposal_admission::handle(propose_batch& request, responder<propose_batch_
     propose one{request.partition, std::move(from.type), std::move(from.payload)};
     one.auto_commit = from.auto_commit;
     one.expected_generation = from.expected_generation;
-    one.key_hash = from.key_hash;
+    one.key = from.key;
+    one.expected_term = request.expected_term;
+    one.not_before = request.not_before;
     one.client = request.client;
     one.sequence = request.sequence == 0 ? 0 : request.sequence + i;
     one.decide_within = from.auto_commit ? std::chrono::milliseconds{0} : request.decide_within;
     handle(one, [batch, i](propose_result result) {
       batch->result.results[i] = std::move(result);
-      if (--batch->missing == 0)
-        batch->to(std::move(batch->result));
+      if (--batch->missing > 0)
+        return;
+      limit_answers(batch->result);
+      batch->to(std::move(batch->result));
     });
   }
 }
 
 void proposal_admission::handle(const commit_proposal& request, responder<propose_result> to) {
-  decide(request.ticket, request.key_hash, verdict::commit, std::move(to));
+  decide(request, verdict::commit, std::move(to));
 }
 
 /// The rollback of the entry at which the state machine has stopped removes this entry.
@@ -110,7 +138,8 @@ void proposal_admission::handle(const rollback_proposal& request, responder<prop
   auto has_thrown = halt && halt->entry && halt->ticket == ticket; // the entries of a proposal share their ticket
   auto at = has_thrown ? halt->entry : machine_.skipped(ticket);
   if (!at || (has_thrown && !replica_.works()))
-    return decide(ticket, request.key_hash, verdict::rollback, std::move(to));
+    return decide({.ticket = ticket, .key = request.key, .expected_term = request.expected_term}, verdict::rollback,
+                  std::move(to));
   budget_.give_back(small_request);
   auto result_of = [this, ticket, at](const core_reply& reply) {
     return propose_result{reply.code, ticket, at, replica_.leader_info(), replica_.explain(reply.code)};
@@ -123,9 +152,9 @@ void proposal_admission::handle(const rollback_proposal& request, responder<prop
   replica_.step(skip_input{replies_.add(replies::request_of(std::move(to), result_of)), at});
 }
 
-void proposal_admission::decide(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision,
-                                responder<propose_result> to) {
-  if (auto early = answer_early(ticket, key_hash, decision)) {
+void proposal_admission::decide(const commit_proposal& request, verdict decision, responder<propose_result> to) {
+  const auto& ticket = request.ticket;
+  if (auto early = answer_early(request, decision)) {
     decline(small_request);
     return to(std::move(*early));
   }
@@ -136,8 +165,12 @@ void proposal_admission::decide(const hlc_timestamp& ticket, std::uint32_t key_h
   auto parts = open != nullptr ? open->entries.size() : 1;
   auto time = issue_ticket();
   std::vector<proposed_entry> entries;
-  for (std::uint64_t i = 0; i < parts; ++i)
-    entries.push_back({time, entry_kind::decision, {}, encode(ticket_decision{ticket, decision, i, parts})});
+  for (std::uint64_t i = 0; i < parts; ++i) {
+    ticket_decision content{ticket, decision, i, parts};
+    if (const auto* part = open != nullptr ? &open->entries[i] : nullptr)
+      content = {ticket, decision, i, parts, true, part->type, part->payload, part->origin, open->key_hash};
+    entries.push_back({time, entry_kind::decision, {}, encode(content)});
+  }
   append(std::move(entries), replies::proposer{std::move(to)}, small_request);
 }
 
@@ -185,7 +218,12 @@ void proposal_admission::expire_tickets() {
 }
 
 bool proposal_admission::is_overdue(const ticket_table::undecided& open) const {
-  return open.decide_before != 0 && open.decide_before <= replica_.ticket_clock.milliseconds(replica_.now());
+  return open.decide_before != 0 && time_left(open.decide_before).count() == 0;
+}
+
+std::chrono::milliseconds proposal_admission::time_left(std::uint64_t deadline) const {
+  return std::chrono::ceil<std::chrono::milliseconds>(
+    duration{deadline - std::min(deadline, microseconds_of(replica_.steady_time()))});
 }
 
 void proposal_admission::roll_back_overdue(const std::vector<hlc_timestamp>& tickets) {
@@ -208,8 +246,7 @@ std::optional<std::chrono::milliseconds> proposal_admission::next_expiry() const
         first = open.decide_before;
   if (first == 0 && !expiring_)
     return std::nullopt;
-  auto time = replica_.ticket_clock.milliseconds(replica_.now());
-  return std::chrono::milliseconds{expiring_ ? 0 : first - std::min(first, time)};
+  return expiring_ ? std::chrono::milliseconds{0} : time_left(first);
 }
 
 pending_tickets proposal_admission::list_tickets() const {
@@ -225,9 +262,31 @@ pending_tickets proposal_admission::list_tickets() const {
     std::uint64_t sum = 0;
     for (const auto& proposed : open.entries)
       sum += proposed.payload.size();
-    result.tickets.push_back({ticket, open.index, open.entries.size(), sum, open.decide_before});
+    auto deadline = replica_.ticket_clock.milliseconds(replica_.now())
+                    + static_cast<std::uint64_t>(time_left(open.decide_before).count());
+    result.tickets.push_back({ticket, open.index, open.entries.size(), sum, open.decide_before == 0 ? 0 : deadline});
   }
   return result;
+}
+
+// -- versions of the state machine ------------------------------------------------------------------------------------
+
+std::uint32_t proposal_admission::due_version() const {
+  auto own = machine_.handles.version;
+  auto map = replica_.core().is_leader() && machine_.state().takes_version(own) ? replica_.links.map() : nullptr;
+  return map && map->machine_version <= own && machine_.state().takes_version(map->machine_version)
+           ? map->machine_version
+           : 0;
+}
+
+void proposal_admission::raise_version() {
+  auto version = replica_.works() && !raising_ && replica_.core().is_ready() ? due_version() : 0;
+  if (version == 0)
+    return;
+  raising_ = true;
+  auto ended = [this](const auto&) { raising_ = false; };
+  append({{issue_ticket(), entry_kind::control, {}, encode(version_raise{version})}}, replies::requester{ended, ended},
+         {});
 }
 
 // -- refusals -------------------------------------------------------------------------------------------------------
@@ -238,22 +297,30 @@ std::optional<propose_result> proposal_admission::answer_early(const propose& re
     return refused;
   if (auto refused = machine_.refuse_now())
     return refusal(refused->code, std::move(refused->reason));
-  if (request.client) {
-    const auto& state = machine_.state();
-    auto known = state.sessions().look_up({request.client, request.sequence}, state.milliseconds());
-    if (known.what == session_table::knowledge::done && is_applied(known.first.index))
-      return machine_.with_refusal(
-        {status::success, known.first.ticket, known.first.index, replica_.leader_info(), {}});
-  }
-  if (auto moved = moves_.owner().refusal(request.key_hash, request.expected_generation))
-    return refusal(status::partition_moved, replica_.explain_moved(*moved, request.key_hash));
+  const auto& state = machine_.state();
+  if (!replica_.id && !state.map().map().version && machine_.handles.version > 1)
+    return refusal(status::restore_in_progress,
+                   "the new cluster has no version of the state machine yet; repeat the request");
+  entry_origin origin{request.client, request.sequence};
+  auto known = request.client ? state.sessions().look_up(origin, state.milliseconds()) : session_table::answer{};
+  if (known.what == session_table::knowledge::done && is_applied(known.first.index))
+    return repeat(known.first.ticket, known.first.index, request.auto_commit ? std::optional{origin} : std::nullopt);
+  if (auto ahead = known.what != session_table::knowledge::done ? refuse_time(request.not_before) : std::nullopt)
+    return refusal(ahead->code, "not_before: " + ahead->message);
+  if (auto moved = moves_.owner().refusal(request.key.hash(), request.expected_generation))
+    return refusal(status::partition_moved, replica_.explain_moved(*moved, request.key.hash()));
+  // The log answers a repetition, which has no effect. A refusal would deny the effect of its first attempt.
+  if (auto changed =
+        known.what != session_table::knowledge::done ? replica_.refuse_term(request.expected_term) : std::nullopt)
+    return refusal(changed->code, std::move(changed->reason));
   if (auto refused = refuse_without_room())
     return refused;
   return request.auto_commit ? std::nullopt : refuse_undecided();
 }
 
-std::optional<propose_result> proposal_admission::answer_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
-                                                               verdict decision) const {
+std::optional<propose_result> proposal_admission::answer_early(const commit_proposal& request, verdict decision) const {
+  const auto& ticket = request.ticket;
+  auto key_hash = request.key.hash();
   if (auto refused = machine_.refuse_now())
     return refusal(refused->code, std::move(refused->reason));
   if (ticket.time == 0)
@@ -262,9 +329,13 @@ std::optional<propose_result> proposal_admission::answer_early(const hlc_timesta
   const auto& owner = moves_.owner();
   const auto* known = tickets.find_decided(ticket);
   if (known != nullptr && known->what == decision && is_applied(known->index))
-    return machine_.with_refusal({status::success, ticket, known->index, replica_.leader_info(), {}});
+    return repeat(ticket, known->index, decision == verdict::commit ? std::optional{entry_origin{}} : std::nullopt);
+  if (auto changed = known == nullptr ? replica_.refuse_term(request.expected_term) : std::nullopt)
+    return refusal(changed->code, std::move(changed->reason));
   const auto* open = tickets.find_undecided(ticket);
-  if (!owner.serves() || (open != nullptr && owner.is_fenced(open->key_hash)))
+  // The ticket may arrive with a step that is not committed yet, and the decision could not repeat its entries.
+  auto may_arrive = open == nullptr && known == nullptr && owner != machine_.state().owner();
+  if (!owner.serves() || may_arrive || (open != nullptr && owner.is_fenced(open->key_hash)))
     return refusal(status::partition_moved, replica_.name() + ": proposal " + to_string(ticket)
                                               + " is moving to another partition; repeat the decision there");
   if (auto target = tickets.find_moved(ticket); target && open == nullptr)
@@ -275,6 +346,15 @@ std::optional<propose_result> proposal_admission::answer_early(const hlc_timesta
     if (auto moved = owner.refusal(key_hash, {}))
       return refusal(status::partition_moved, replica_.explain_moved(*moved, key_hash));
   return std::nullopt;
+}
+
+/// Returns the result of an earlier attempt. `result_of`: as in `entry_outcome`.
+propose_result proposal_admission::repeat(const hlc_timestamp& ticket, log_index index,
+                                          std::optional<entry_origin> result_of) const {
+  propose_result result{status::success, ticket, index, replica_.leader_info(), {}};
+  if (result_of)
+    machine_.state().explain(*result_of, result);
+  return result;
 }
 
 /// True if the state machine has answered for the entry. Otherwise a repeated request goes through the log, and its
@@ -293,9 +373,13 @@ std::optional<propose_result> proposal_admission::refuse_content(const propose& 
   if (static_cast<bool>(request.client) != (request.sequence != 0))
     return invalid("client is " + to_string(request.client) + " and sequence " + std::to_string(request.sequence)
                    + ": set both to at least 1, or both to 0");
-  if (request.key_hash != any_key && request.key_hash > key_hash_max)
-    return invalid("key_hash is " + std::to_string(request.key_hash) + "; the maximum is "
+  if (request.key.hash() != any_key && request.key.hash() > key_hash_max)
+    return invalid("the key hash is " + std::to_string(request.key.hash()) + "; the maximum is "
                    + std::to_string(key_hash_max));
+  if (!request.key && !closes_session(request) && replica_.id && machine_.handles.divisible
+      && moves_.owner().is_routed())
+    return invalid("the proposal has no key, but a split moves the data of " + replica_.name()
+                   + " by key: set the key that the proposal changes");
   auto decide_within = request.decide_within.count();
   if (decide_within < 0 || (request.auto_commit && decide_within != 0))
     return invalid("decide_within is " + std::to_string(decide_within)
@@ -313,7 +397,7 @@ std::optional<propose_result> proposal_admission::refuse_payloads(const propose&
     if (payload.size() > limits_.payload_bytes_max)
       return too_large("a payload has {} bytes, but payload_bytes_max is {}", payload.size(),
                        limits_.payload_bytes_max);
-    sum += weight_of(request.type, payload);
+    sum += weight_of(request.type, payload) + (request.auto_commit ? 0 : decision_overhead); // its commit must fit too
   }
   if (sum > proposal_bytes_max)
     return too_large("the proposal takes {} bytes, but nodes send each other {} at most", sum, proposal_bytes_max);
@@ -324,6 +408,10 @@ std::optional<propose_result> proposal_admission::refuse_payloads(const propose&
     return too_large("the proposal has {} payloads, but proposal_queue_entries_max is {}", request.payloads.size(),
                      options.proposal_queue_entries_max);
   return std::nullopt;
+}
+
+std::optional<failure> proposal_admission::refuse_time(const hlc_timestamp& time) const {
+  return time.time == 0 ? std::nullopt : replica_.ticket_clock.refuse(time, wall_milliseconds(), replica_.now());
 }
 
 /// Limits the undecided proposals, because every replica keeps them in memory.

@@ -42,19 +42,28 @@ public:
   /// Returns the time until this leader must roll back a ticket; 0: it is due, or the rollback runs. Unset: no such ticket.
   [[nodiscard]] std::optional<std::chrono::milliseconds> next_expiry() const;
 
+  /// Appends the entry that gives this partition the map's version of the state machine. Call it with each tick.
+  void raise_version();
+
+  /// Returns the version to which this leader must raise its partition. 0: none.
+  [[nodiscard]] std::uint32_t due_version() const;
+
   /// Hands over to a voter with room if the disk is full. Call it with each tick.
   void watch_room();
   void on_disk_worsened();
 
 private:
   void append(std::vector<proposed_entry> entries, replies::caller to, queue_cost cost);
-  void decide(const hlc_timestamp& ticket, std::uint32_t key_hash, verdict decision, responder<propose_result> to);
+  void decide(const commit_proposal& request, verdict decision, responder<propose_result> to);
   void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
   [[nodiscard]] bool is_overdue(const ticket_table::undecided& open) const;
+  [[nodiscard]] std::chrono::milliseconds time_left(std::uint64_t deadline) const;
+  [[nodiscard]] std::optional<failure> refuse_time(const hlc_timestamp& time) const;
   [[nodiscard]] hlc_timestamp issue_ticket() const;
   [[nodiscard]] std::optional<propose_result> answer_early(const propose& request) const;
-  [[nodiscard]] std::optional<propose_result> answer_early(const hlc_timestamp& ticket, std::uint32_t key_hash,
-                                                           verdict decision) const;
+  [[nodiscard]] std::optional<propose_result> answer_early(const commit_proposal& request, verdict decision) const;
+  [[nodiscard]] propose_result repeat(const hlc_timestamp& ticket, log_index index,
+                                      std::optional<entry_origin> result_of) const;
   [[nodiscard]] bool is_applied(log_index index) const noexcept;
   [[nodiscard]] std::optional<propose_result> refuse_content(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> refuse_payloads(const propose& request) const;
@@ -73,6 +82,7 @@ private:
   node_counters& counters_;
   const disk_state& disk_;
   bool expiring_ = false; ///< True while a proposal rolls back expired tickets.
+  bool raising_ = false;  ///< True while a proposal raises the version.
   time_point last_tick_{};
   time_point room_handover_{}; ///< Earliest time of a transfer because of a full disk.
 };

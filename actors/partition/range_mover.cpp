@@ -118,7 +118,9 @@ void range_mover::deliver(const entry& step) {
   if (!machine)
     return refuse(not_divisible);
   machine_.ask<import_result>(
-    machine, import_range{change.what, step.index, change.offset, std::move(change.data), change.last},
+    machine,
+    import_range{change.what, step.index, change.offset, std::move(change.data), change.last,
+                 machine_.delivery.version_at(step.index), step.steady_time},
     [=, this](const import_result& reply) {
       reply.ok ? machine_.on_applied({}) : refuse(reply.reason.empty() ? "no reason" : reply.reason);
     },
@@ -218,7 +220,8 @@ void range_mover::ask_range(const range_export& request, const responder<range_p
   auto refused = [=, this](const caf::error& reason) {
     to({status::errored, {}, machine_name() + " has refused export_range: " + machine_.text_of(reason), {}, {}, {}});
   };
-  export_range next{request.what, session, request.cursor, static_cast<std::size_t>(request.bytes_max)};
+  export_range next{request.what, session, request.cursor, static_cast<std::size_t>(request.bytes_max),
+                    machine_.state().steady_time()};
   machine_.ask<state_chunk>(machine_.handles.divisible, std::move(next), answered, refused);
 }
 

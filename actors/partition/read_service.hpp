@@ -18,13 +18,13 @@ public:
       replies_{callers} {}
 
   void handle(const read_barrier& request, responder<read_result> to) {
-    if (auto refused = refuse(request.policy, false))
+    if (auto refused = refuse(request.policy))
       return to({refused->code, {}, {}, std::move(refused->reason)});
     begin(request, std::move(to));
   }
 
   void handle(const query& request, const responder<query_result>& to) {
-    if (auto refused = refuse(request.policy, true))
+    if (auto refused = refuse(request.policy))
       return replica_.refuse(to, std::move(*refused));
     begin(request, [this, to, question = request.payload, policy = request.policy](read_result barrier) {
       query_result result{barrier.code, {}, barrier.index, {}, std::move(barrier.leader), std::move(barrier.reason)};
@@ -42,25 +42,32 @@ public:
   }
 
 private:
-  [[nodiscard]] std::optional<operation_result> refuse(read_policy policy, bool asks_machine) const {
+  [[nodiscard]] std::optional<operation_result> refuse(read_policy policy) const {
     if (auto stopped = replica_.refuse_stopped())
       return stopped;
+    if (replica_.core().wants_state())
+      return {{status::restore_in_progress, replica_.name() + " is in a reseed on this node; ask another node"}};
     if (machine_.halted())
       return {{status::errored, machine_.halted()->reason}};
-    if (asks_machine && !machine_.handles.queries)
-      return {{status::errored, machine_.name() + " answers no queries: give it a handler for machine_query"}};
     if (policy > read_policy::local)
       return {{status::invalid_argument, "the read policy is unknown; it must be leader, follower or local"}};
     return std::nullopt;
   }
 
   void begin(const auto& request, responder<read_result> to) {
-    auto id = replies_.add(replies::reader{std::move(to), request.key_hash, request.expected_generation});
+    auto id = replies_.add(
+      replies::reader{std::move(to), request.key.hash(), request.expected_generation, request.expected_term});
     replica_.step(read_input{id, request.policy});
   }
 
   void ask(const bytes& question, query_result result, const responder<query_result>& to) {
-    auto answered = [=](const machine_answer& answer) mutable {
+    auto version = machine_.version_for_query();
+    if (!version)
+      return replica_.refuse(
+        to, {status::restore_in_progress,
+             replica_.name() + " does not know yet which version its state machine's data have; repeat the query"});
+    auto answered = [=, this](const machine_answer& answer) mutable {
+      result.time = replica_.ticket_clock.issue(replica_.now());
       if (answer.payload.size() <= answer_bytes_max) {
         result.answer = answer.payload;
       } else {
@@ -75,7 +82,9 @@ private:
       result.reason = "the state machine has refused the query: " + machine_.text_of(why);
       to(std::move(result));
     };
-    machine_.ask<machine_answer>(machine_.handles.queries, machine_query{replica_.id, question}, answered, refused);
+    machine_.ask<machine_answer>(machine_.handles.plain,
+                                 machine_query{replica_.id, question, *version, replica_.steady_time()}, answered,
+                                 refused);
   }
 
   /// Returns the time for which this replica may be behind. A leader that no longer hears a majority may have a successor.

@@ -39,6 +39,7 @@ void replica_reports::report() {
   current.snapshot_required = snapshot_required_ && !core.is_leader();
   current.votes = groups.current().is_voter(core.options().self) && groups.index() <= core.commit_index();
   current.restoring = current.restored ? log_index{} : core.applied_index();
+  current.serves = keys_for_workers();
   if (current == reported_)
     return;
   if (current.leader != reported_.leader || current.term != reported_.term) {
@@ -56,6 +57,17 @@ void replica_reports::report() {
 
 bool replica_reports::is_ready() const noexcept {
   return replica_.core().is_ready() && !replica_.core().is_handing_over() && !(replica_.id && machine_.halted());
+}
+
+/// The ownership changes with the commit of an entry. The state machine gets the data of new keys only afterwards.
+std::optional<served_keys> replica_reports::keys_for_workers() {
+  const auto& core = replica_.core();
+  if (!replica_.id || !core.is_ready() || !replica_.works() || machine_.halted())
+    return std::nullopt;
+  auto keys = machine_.state().owner().served();
+  if (std::exchange(served_, keys) != keys)
+    served_from_ = core.commit_index();
+  return core.applied_index() >= served_from_ ? keys : std::nullopt;
 }
 
 bool replica_reports::report_restored() {
@@ -79,8 +91,8 @@ void replica_reports::report_quarantine() {
     replica_.log.warn("{}: this node's log may lack acknowledged entries, so the replica is quarantined: {}",
                       replica_.name(), explain_quarantine());
   else
-    replica_.log.info("{}: this node's log is complete up to index {}, and it votes", replica_.name(),
-                      core.log().last().value());
+    replica_.log.info("{}: this node's log is complete up to index {}{}", replica_.name(), core.log().last().value(),
+                      replica_.core().options().read_only ? "" : ", and it votes");
 }
 
 /// Only partition 0 reports this: it starts first, and its group has all members.
@@ -145,14 +157,16 @@ partition_status replica_reports::describe(const replica_watch& watch) const {
   result.last = core.log().last();
   result.commit = core.commit_index();
   result.applied = std::min(core.applied_index(), machine_.delivery.handled());
+  result.machine_version = machine_.delivery.version_at(result.applied);
   result.waiting_proposals = core.waiting_proposals();
   result.pending_tickets = state.tickets().open().size();
   result.sessions = state.sessions().size();
-  result.counted_sessions = state.sessions().counted(replica_.ticket_clock.milliseconds(at));
+  result.counted_sessions = state.sessions().counted(replica_.steady.read(at));
   result.checkpoint = state.checkpoint();
   result.ready = replica_.works() && is_ready();
   result.votes = group.is_voter(core.options().self);
-  result.restored = machine_.restored();
+  result.restored = machine_.restored() && !core.wants_state();
+  result.reseeding = core.wants_state();
   result.quiesced = replica_.works() && core.is_quiesced();
   result.load.uncommitted_entries = core.is_leader() ? distance(result.commit, result.last) : 0;
   result.load.uncommitted_bytes = core.uncommitted_bytes();

@@ -39,6 +39,7 @@ public:
 
 private:
   void report_quarantine();
+  [[nodiscard]] std::optional<served_keys> keys_for_workers();
   [[nodiscard]] bool is_ready() const noexcept;
   [[nodiscard]] std::string explain_quarantine() const;
   [[nodiscard]] std::string explain_failure() const;
@@ -50,12 +51,14 @@ private:
   const std::string& damage_; ///< Finding of this start in the log; may be empty.
   voter_clocks clocks_;
   leadership reported_;
-  bool restored_ = false;          ///< True if the node knows the end of the restore.
-  bool quarantined_ = false;       ///< True if the last line about the quarantine has begun one.
-  bool campaigned_ = false;        ///< True if the replica campaigned at the last report.
-  bool snapshot_required_ = false; ///< True if the leader's last heartbeat has said so.
-  time_point missing_log_due_{};   ///< Next time to log the members that do not answer.
-  time_point sender_log_due_{};    ///< Next time to log an unknown sender.
+  std::optional<served_keys> served_; ///< Keys at the last report as a leader.
+  log_index served_from_;             ///< Commit index at their last change.
+  bool restored_ = false;             ///< True if the node knows the end of the restore.
+  bool quarantined_ = false;          ///< True if the last line about the quarantine has begun one.
+  bool campaigned_ = false;           ///< True if the replica campaigned at the last report.
+  bool snapshot_required_ = false;    ///< True if the leader's last heartbeat has said so.
+  time_point missing_log_due_{};      ///< Next time to log the members that do not answer.
+  time_point sender_log_due_{};       ///< Next time to log an unknown sender.
 };
 
 } // namespace kommander

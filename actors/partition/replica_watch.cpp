@@ -51,7 +51,7 @@ void replica_watch::snapshot_lost(node_id peer) {
 }
 
 const std::vector<tail_need>& replica_watch::needs(const raft_core& core, const snapshot_export& exports,
-                                                   duration grace, time_point now) {
+                                                   duration grace, time_point now, const partition_map* map) {
   needs_.clear();
   auto boundary = core.log().boundary().index;
   auto add = [&](const tail_need& need) {
@@ -65,7 +65,7 @@ const std::vector<tail_need>& replica_watch::needs(const raft_core& core, const 
   }
   for (const auto& [id, state] : self->peers) {
     const auto& peer = peers_[id];
-    auto away = is_away(core, id, now);
+    auto away = is_away(core, id, now) || (map != nullptr && map->roster.is_read_only(id));
     if (auto index = exports.index_for(id))
       add({*index, away, peer.sent, id});
     if (silent_for(id, state, now) >= grace)

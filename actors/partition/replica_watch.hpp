@@ -9,6 +9,7 @@
 #include "actors/partition/snapshot_stream.hpp"
 #include "actors/partition/stall_timer.hpp"
 #include "actors/raft/raft_core.hpp"
+#include "kommander/partition_map.hpp"
 
 namespace kommander {
 
@@ -34,8 +35,9 @@ public:
   void snapshot_lost(node_id peer);
 
   /// Returns the entries that followers need. A replica that does not lead keeps those that its leader keeps.
+  /// `map` names the read-only members, and may be null.
   const std::vector<tail_need>& needs(const raft_core& core, const snapshot_export& exports, duration grace,
-                                      time_point now);
+                                      time_point now, const partition_map* map);
 
   [[nodiscard]] log_index unneeded() const noexcept {
     return unneeded_;

@@ -3,6 +3,8 @@
 namespace kommander {
 
 proposal_id replies::add(caller to, std::optional<queue_cost> cost) {
+  if (auto* writer = std::get_if<proposer>(&to); writer != nullptr && cost)
+    writer->entries = cost->entries;
   return callers_.emplace_hint(callers_.end(), new_id(), waiting{std::move(to), cost, replica_.now()})->first;
 }
 
@@ -35,7 +37,6 @@ void replies::settle(const std::vector<core_reply>& all) {
     if (!cost)
       continue;
     budget_.give_back(*cost);
-    counters_.count_proposal(reply.code, cost->entries);
     if (reply.code != status::success)
       continue;
     auto took = at - found->second.since;
@@ -60,23 +61,27 @@ void replies::fail_all(status code, const std::string& reason) {
 bool replies::proposer::answer(replies& from, const core_reply& reply) {
   const auto& machine = from.machine_;
   if (!result)
-    result = from.result_of(reply);
+    result = from.result_of(reply, repeats);
   if (reply.code == status::success && result->code == status::success && reply.index > machine.delivery.handled()) {
     if (!machine.halted())
       return false;
     result->code = status::pending; // no success, because an operator may still remove the entry
     result->reason = "committed, but not applied on this node: " + machine.halted()->reason;
   }
-  to(machine.with_refusal(std::move(*result)));
+  if (result->code == status::success)
+    machine.delivery.explain(reply.index, repeats, *result);
+  from.counters_.count_proposal(result->code, entries);
+  to(std::move(*result));
   return true;
 }
 
-void replies::proposer::fail(const replies&, status code, const std::string& reason) const {
+void replies::proposer::fail(const replies& from, status code, const std::string& reason) const {
+  from.counters_.count_proposal(code, entries);
   to({code, {}, {}, {}, reason});
 }
 
 /// A committed entry can still be refused when it is applied. Its outcome then replaces the core's reply.
-propose_result replies::result_of(const core_reply& reply) {
+propose_result replies::result_of(const core_reply& reply, std::optional<entry_origin>& repeats) {
   const auto& core = replica_.core();
   auto result = [&](status code, std::string reason) {
     return propose_result{code, reply.ticket, reply.index, replica_.leader_info(), std::move(reason)};
@@ -84,9 +89,11 @@ propose_result replies::result_of(const core_reply& reply) {
   if (reply.code == status::success && reply.index <= machine_.delivery.taken_over())
     return result(status::replication_failed,
                   "committed, but this replica has installed a snapshot since; the outcome of the request is unknown");
-  if (auto outcome = reply.code == status::success ? machine_.delivery.take_outcome(reply.index) : std::nullopt)
+  if (auto outcome = reply.code == status::success ? machine_.delivery.take_outcome(reply.index) : std::nullopt) {
+    repeats = outcome->result_of;
     return {outcome->code,          outcome->ticket, outcome->index, replica_.leader_info(), std::move(outcome->reason),
             outcome->first_sequence};
+  }
   if (reply.code == status::proposal_timeout && reply.index <= core.commit_index())
     return result(reply.code, "the entry is committed in " + replica_.name()
                                 + ", but the state machine of this node has not applied it in time");
@@ -110,10 +117,13 @@ bool replies::reader::answer(replies& from, const core_reply& reply) const {
   auto has_keys = reply.code == status::success && (key_hash != any_key || expected);
   if (is_early)
     replica.refuse(to, {status::errored, machine.halted()->reason});
+  else if (auto changed = reply.code == status::success ? replica.refuse_term(expected_term) : std::nullopt)
+    replica.refuse(to, std::move(*changed));
   else if (auto moved = has_keys ? machine.state().owner().refusal(key_hash, expected) : std::nullopt)
     replica.refuse(to, {status::partition_moved, replica.explain_moved(*moved, key_hash)});
   else
-    to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code)});
+    to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code),
+        reply.code == status::success ? machine.delivery.version_at(machine.delivery.handled()) : 0});
   return true;
 }
 

@@ -19,6 +19,8 @@ public:
   struct proposer {
     responder<propose_result> to;
     std::optional<propose_result> result = {}; ///< Unset until the core has replied.
+    std::optional<entry_origin> repeats = {};  ///< As `entry_outcome::result_of`.
+    std::uint64_t entries = 0;                 ///< Entries that the metrics count with its outcome.
 
     bool answer(replies& from, const core_reply& reply);
     void fail(const replies& from, status code, const std::string& reason) const;
@@ -29,6 +31,7 @@ public:
     responder<read_result> to;
     std::uint32_t key_hash = any_key;
     generation expected = {};
+    raft_term expected_term = {};
 
     bool answer(replies& from, const core_reply& reply) const;
     void fail(const replies& from, status code, const std::string& reason) const;
@@ -101,7 +104,7 @@ private:
 
   bool try_answer(waiting& next);
   void settle(const std::vector<core_reply>& all);
-  [[nodiscard]] propose_result result_of(const core_reply& reply);
+  [[nodiscard]] propose_result result_of(const core_reply& reply, std::optional<entry_origin>& repeats);
   [[nodiscard]] std::string explain_read(status code) const;
 
   local_replica& replica_;

@@ -15,27 +15,30 @@ constexpr duration part_lead_max = std::chrono::milliseconds{10};
 
 // -- the node ---------------------------------------------------------------------------------------------------------
 
-snapshot_gate::ticket snapshot_gate::enter(std::function<void()> wake) {
+snapshot_gate::ticket snapshot_gate::enter(std::function<void()> wake, bool is_read_only) {
   std::lock_guard guard{mutex_};
-  if (running_.size() < transfers_max_)
-    running_.insert(++last_);
+  auto number = 2 * ++last_ + (is_read_only ? 1 : 0);
+  auto& [running, waiting] = places_[number % 2];
+  if (running.size() < transfers_max_)
+    running.insert(number);
   else
-    waiting_.emplace(++last_, std::move(wake));
-  return last_;
+    waiting.emplace(number, std::move(wake));
+  return number;
 }
 
 bool snapshot_gate::has_place(ticket number) const {
   std::lock_guard guard{mutex_};
-  return running_.contains(number);
+  return places_[number % 2].running.contains(number);
 }
 
 void snapshot_gate::leave(ticket number) {
   std::unique_lock guard{mutex_};
-  waiting_.erase(number);
-  if (running_.erase(number) == 0 || waiting_.empty())
+  auto& [running, waiting] = places_[number % 2];
+  waiting.erase(number);
+  if (running.erase(number) == 0 || waiting.empty())
     return;
-  auto next = waiting_.extract(waiting_.begin());
-  running_.insert(next.key());
+  auto next = waiting.extract(waiting.begin());
+  running.insert(next.key());
   guard.unlock();
   next.mapped()();
 }
@@ -57,11 +60,12 @@ std::size_t snapshot_gate::part_bytes_max() const noexcept {
 
 // -- one partition ----------------------------------------------------------------------------------------------------
 
-void snapshot_turns::ask(snapshot_read read) {
+void snapshot_turns::ask(snapshot_read read, bool is_read_only) {
   read.bytes_max = std::min(read.bytes_max, gate_->part_bytes_max());
   auto& own = transfers_[read.peer];
   own.session = read.session;
   own.answers = true;
+  own.is_read_only = is_read_only;
   own.read = read;
 }
 
@@ -71,7 +75,7 @@ std::vector<snapshot_read> snapshot_turns::take_reads() {
     if (!own.read || !own.answers)
       continue;
     if (!is_urgent_ && own.place == 0)
-      own.place = gate_->enter(wake_);
+      own.place = gate_->enter(wake_, own.is_read_only);
     if (is_urgent_ || gate_->has_place(own.place))
       result.push_back(*std::exchange(own.read, std::nullopt));
   }

@@ -1,6 +1,7 @@
 /// Limits the snapshots that a node sends: their number at a time, and their bytes per second. Pure.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,7 +26,8 @@ public:
       bytes_per_second_{bytes_per_second} {}
 
   /// Asks for a place. If none is free, any thread calls `wake` as soon as the ticket has one.
-  ticket enter(std::function<void()> wake);
+  /// Read-only members have places of their own, so a slow one delays no other node.
+  ticket enter(std::function<void()> wake, bool is_read_only = false);
 
   [[nodiscard]] bool has_place(ticket number) const;
 
@@ -39,13 +41,17 @@ public:
   [[nodiscard]] std::size_t part_bytes_max() const noexcept;
 
 private:
+  struct places {
+    std::set<ticket> running;
+    std::map<ticket, std::function<void()>> waiting;
+  };
+
   const std::size_t transfers_max_;
   const std::uint64_t bytes_per_second_;
   mutable std::mutex mutex_; ///< Guards the following fields.
   ticket last_ = 0;
-  std::set<ticket> running_;
-  std::map<ticket, std::function<void()>> waiting_;
-  time_point free_at_{}; ///< Time at which all reserved parts are paid for.
+  std::array<places, 2> places_; ///< Even tickets belong to the first. Odd ones are for read-only members.
+  time_point free_at_{};         ///< Time at which all reserved parts are paid for.
 };
 
 /// The transfers of one partition at the gate. Reads of the core wait here for a place, and parts for their time.
@@ -64,7 +70,7 @@ public:
   snapshot_turns(const snapshot_turns&) = delete;
   snapshot_turns& operator=(const snapshot_turns&) = delete;
 
-  void ask(snapshot_read read);
+  void ask(snapshot_read read, bool is_read_only = false);
 
   /// Returns the reads that have a place.
   std::vector<snapshot_read> take_reads();
@@ -88,6 +94,7 @@ private:
     snapshot_session session = 0;
     snapshot_gate::ticket place = 0; ///< 0: it neither has a place nor waits for one.
     bool answers = true;
+    bool is_read_only = false; ///< True if the peer is a read-only member.
     std::optional<snapshot_read> read;
     std::optional<snapshot_chunk_input> part;
     time_point due{}; ///< Time for `part`.

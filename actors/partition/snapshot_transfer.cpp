@@ -35,7 +35,8 @@ void snapshot_transfer::serve(raft_output& out) {
     if (wanted.session != replica_.core().snapshots_sent().session_of(wanted.peer))
       continue; // it has ended since
     if (machine_.exports()) {
-      turns_.ask(wanted);
+      auto map = replica_.links.map();
+      turns_.ask(wanted, map && map->roster.is_read_only(wanted.peer));
       continue;
     }
     replica_.log.warn("{}: {} needs compacted entries, and the state machine does not export its state. The node "
@@ -119,6 +120,8 @@ void snapshot_transfer::ask_machine(const snapshot_export::question& question) {
   auto answered = [=, this](const state_chunk& chunk) {
     if (!replica_.works())
       return;
+    if (!peer)
+      copies_.note_digest(session, chunk.digest);
     exports_.answered(peer, session, {chunk.data, chunk.cursor, chunk.last});
     continue_exports();
   };
@@ -201,14 +204,19 @@ std::optional<replicated_state> snapshot_transfer::imported_state() const {
 void snapshot_transfer::pass_on(snapshot_import::part part, std::uint64_t end) {
   const auto& machine = machine_.handles.full;
   auto session = import_.session();
-  auto needs_state = part.last || !replica_.id;
+  auto needs_state = part.last || part.offset == 0 || !replica_.id;
   auto state = needs_state ? imported_state() : std::nullopt;
   if (needs_state && !state)
     return refuse_import(session, "the library's state in it is invalid");
+  if (state && !machine_.check_version(state->machine_version()))
+    return;
   given_ = given_part{session, end, part.last};
+  machine_.imported_version = part.last ? state->machine_version() : 0;
   auto is_gone = machine_.halted_by(halt_cause::ended) || machine_.halted_by(halt_cause::silent);
   auto takes_part = machine && !is_gone && state && state->last_delivered() && !state->lacks();
   imports_alone_ = !replica_.id && (imports_alone_ || !takes_part);
+  if (imports_alone_ && state->last_delivered() && replica_.core().wants_state())
+    return refuse_import(session, is_gone ? machine_.halted()->reason : "the leader lacks the state machine's data");
   if (imports_alone_ || !machine)
     return on_import_result({imports_alone_ || part.data.empty(), "the state machine does not import"});
   auto answered = [=, this](const import_result& reply) {
@@ -227,10 +235,11 @@ void snapshot_transfer::on_halt() {
 
 void snapshot_transfer::on_import_result(const import_result& reply) {
   auto part = *std::exchange(given_, std::nullopt);
+  machine_.imported_version = 0;
   if (!replica_.works() || import_.session() != part.session)
     return;
-  imports_alone_ =
-    imports_alone_ || (!reply.ok && !replica_.id); // the cluster needs the map and the roster in any case
+  if (!reply.ok && !replica_.id && !replica_.core().wants_state())
+    imports_alone_ = true; // the cluster needs the map and the roster in any case
   if (!reply.ok && !imports_alone_)
     refuse_import(part.session, reply.reason);
   else if (!part.last)
@@ -255,13 +264,16 @@ void snapshot_transfer::finish_import() {
   machine_.observe_state();
   replica_.log.info("{}: installed the leader's snapshot as of index {}", replica_.name(), at.value());
   replica_.step(snapshot_imported_input{session, true});
-  if (!std::exchange(imports_alone_, false))
+  if (!std::exchange(imports_alone_, false)) {
     machine_.resume(); // the snapshot covers the entry at which the state machine had stopped
+    machine_.begin_delivery();
+  }
   machine_.state().lacks() ? machine_.halt_for_lack() : owner_.after_delivery();
 }
 
 void snapshot_transfer::refuse_import(snapshot_session session, const std::string& why) {
   replica_.log.warn("{}: a snapshot was not installed: {}", replica_.name(), why);
+  refusal_ = why.empty() ? "the state machine has refused it" : why;
   if (import_.session() == session)
     end_import();
   replica_.step(snapshot_imported_input{session, false});
@@ -273,6 +285,7 @@ void snapshot_transfer::end_import() {
   import_.close();
   received_.reset();
   given_.reset();
+  machine_.imported_version = 0;
   imports_alone_ = false;
 }
 

@@ -29,6 +29,11 @@ public:
   /// library's state yet.
   void continue_import(bool entries_wait);
 
+  /// Returns why the last snapshot was not imported, once. Empty: none was refused.
+  std::string take_refusal() {
+    return std::exchange(refusal_, {});
+  }
+
   /// Ends the wait for a state machine that is silent.
   void on_halt();
 
@@ -71,6 +76,7 @@ private:
   snapshot_import import_;
   std::optional<snapshot_write> received_; ///< Waits for the state machine.
   std::optional<given_part> given_;
+  std::string refusal_;
   bool imports_alone_ = false;       ///< True if the import has only the library's state.
   std::uint64_t restored_bytes_ = 0; ///< Bytes of the restored state that the state machine has imported.
 };

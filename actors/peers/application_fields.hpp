@@ -23,35 +23,57 @@ void status_code(Codec& codec, status& code) {
   codec.require(is_valid(code));
 }
 
+/// The forwarder has chosen the partition before it sends a request.
+template <class Codec, class Request>
+void chosen_partition(Codec& codec, Request& request) {
+  auto id = partition_named_by(request);
+  codec(id);
+  if constexpr (Codec::reads)
+    request.partition = id;
+}
+
+template <class Codec>
+void fields(Codec& codec, request_key& key) {
+  auto hash = key.hash();
+  codec(hash);
+  if constexpr (Codec::reads)
+    key = request_key::of_hash(hash);
+}
+
 template <class Codec>
 void fields(Codec& codec, propose& request) {
-  codec(request.partition, request.type);
+  chosen_partition(codec, request);
+  codec(request.type);
   codec.list(request.payloads);
-  codec(request.auto_commit, request.expected_generation, request.key_hash, request.client, request.sequence);
+  codec(request.auto_commit, request.expected_generation, request.key, request.client, request.sequence);
   time_span(codec, request.decide_within);
+  codec(request.expected_term, request.not_before);
 }
 
 template <class Codec>
 void fields(Codec& codec, batch_entry& entry) {
-  codec(entry.type, entry.payload, entry.auto_commit, entry.expected_generation, entry.key_hash);
+  codec(entry.type, entry.payload, entry.auto_commit, entry.expected_generation, entry.key);
 }
 
 template <class Codec>
 void fields(Codec& codec, propose_batch& request) {
-  codec(request.partition);
+  chosen_partition(codec, request);
   codec.list(request.entries);
   codec(request.client, request.sequence);
   time_span(codec, request.decide_within);
+  codec(request.expected_term, request.not_before);
 }
 
 template <class Codec>
 void fields(Codec& codec, commit_proposal& request) {
-  codec(request.partition, request.ticket, request.key_hash);
+  chosen_partition(codec, request);
+  codec(request.ticket, request.key, request.expected_term);
 }
 
 template <class Codec>
 void fields(Codec& codec, rollback_proposal& request) {
-  codec(request.partition, request.ticket, request.key_hash);
+  chosen_partition(codec, request);
+  codec(request.ticket, request.key, request.expected_term);
 }
 
 template <class Codec>
@@ -62,14 +84,28 @@ void fields(Codec& codec, checkpoint& request) {
 template <class Codec>
 void fields(Codec& codec, query& request) {
   auto policy = static_cast<std::uint8_t>(request.policy);
-  codec(request.partition, request.payload, policy, request.expected_generation, request.key_hash);
+  chosen_partition(codec, request);
+  codec(request.payload, policy, request.expected_generation, request.key, request.expected_term);
   request.policy = static_cast<read_policy>(policy);
+}
+
+template <class Codec>
+void fields(Codec& codec, worker_request& request) {
+  chosen_partition(codec, request);
+  codec(request.name, request.payload, request.key);
+}
+
+template <class Codec>
+void fields(Codec& codec, worker_result& answer) {
+  status_code(codec, answer.code);
+  codec(answer.answer, answer.leader.id, answer.reason);
 }
 
 template <class Codec>
 void fields(Codec& codec, propose_result& answer) {
   status_code(codec, answer.code);
-  codec(answer.ticket, answer.index, answer.leader.id, answer.reason, answer.first_sequence);
+  codec(answer.ticket, answer.index, answer.leader.id, answer.reason, answer.first_sequence, answer.answer);
+  codec.list(answer.results, SIZE_MAX, [&](payload_result& each) { codec(each.answer, each.refused); });
 }
 
 template <class Codec>
@@ -82,6 +118,7 @@ void fields(Codec& codec, query_result& answer) {
   status_code(codec, answer.code);
   codec(answer.answer, answer.index, answer.leader.id, answer.reason);
   time_span(codec, answer.age);
+  codec(answer.time);
 }
 
 } // namespace kommander

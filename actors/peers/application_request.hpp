@@ -1,6 +1,8 @@
 /// Requests of applications on their way to the leader on another node, and the answers. Free of CAF.
 #pragma once
 
+#include <algorithm>
+#include <optional>
 #include <utility>
 #include <variant>
 
@@ -8,8 +10,9 @@
 
 namespace kommander {
 
-using application_request = std::variant<propose, propose_batch, commit_proposal, rollback_proposal, checkpoint, query>;
-using application_answer = std::variant<propose_result, propose_batch_result, query_result>;
+using application_request =
+  std::variant<propose, propose_batch, commit_proposal, rollback_proposal, checkpoint, query, worker_request>;
+using application_answer = std::variant<propose_result, propose_batch_result, query_result, worker_result>;
 
 // Type of the answer to each request. Only declared, for `application_answer_to`.
 propose_result application_reply(const propose&);
@@ -18,24 +21,59 @@ propose_result application_reply(const commit_proposal&);
 propose_result application_reply(const rollback_proposal&);
 propose_result application_reply(const checkpoint&);
 query_result application_reply(const query&);
+worker_result application_reply(const worker_request&);
 
 template <class Request>
 using application_answer_to = decltype(application_reply(std::declval<const Request&>()));
 
-/// Returns the key hash that selects the partition of a request. `any_key`: the request names its partition.
+/// Stands for the partition of a request with a key that has no known owner. No partition has this id.
+inline constexpr partition_id no_partition{UINT64_MAX};
+
+/// Returns the partition that a request names, or `no_partition`.
+template <class Request>
+partition_id partition_named_by(const Request& request) noexcept {
+  return std::optional<partition_id>{request.partition}.value_or(no_partition);
+}
+
+/// Returns the key hash that selects the partition of a request. `any_key`: the request names its partition, or nothing.
 template <class Request>
 std::uint32_t routing_key(const Request& request) noexcept {
-  if constexpr (std::is_same_v<Request, checkpoint>) {
+  if constexpr (std::is_same_v<Request, checkpoint>)
     return any_key;
-  } else if constexpr (std::is_same_v<Request, propose_batch>) {
-    if (!request.partition)
-      for (const auto& each : request.entries)
-        if (each.key_hash != any_key)
-          return each.key_hash;
-    return any_key;
+  else if constexpr (std::is_same_v<Request, propose_batch>)
+    return request.partition || request.entries.empty() ? any_key : request.entries.front().key.hash();
+  else
+    return request.partition ? any_key : request.key.hash();
+}
+
+/// Returns the refusal of a request without a clear destination. Unset: a node can route it.
+template <class Request>
+std::optional<failure> refuse_destination(const Request& request) {
+  auto has_key = [](const auto& content) { return static_cast<bool>(content.key); };
+  auto any_has_key = false;
+  if constexpr (std::is_same_v<Request, propose_batch>) {
+    any_has_key = std::ranges::any_of(request.entries, has_key);
+    if (!request.partition && any_has_key && !std::ranges::all_of(request.entries, has_key))
+      return invalid_argument(
+        "the batch names no partition, and one of its entries has no key: set the key of each entry");
   } else {
-    return request.partition ? any_key : request.key_hash;
+    any_has_key = has_key(request);
   }
+  if (!request.partition && !any_has_key)
+    return invalid_argument(
+      "the request names neither a key nor a partition: set the key that it concerns, or the partition");
+  if (request.partition == system_partition && any_has_key)
+    return invalid_argument("the request names a key and partition 0, which owns no keys: omit the partition, and the "
+                            "node finds the owner of the key");
+  if constexpr (requires { request.expected_term; })
+    if (!request.partition && request.expected_term) // the next owner of the key may have the same term
+      return invalid_argument(
+        "the request has an expected_term, but no partition: a term belongs to one partition, so name it");
+  return std::nullopt;
+}
+
+inline std::optional<failure> refuse_destination(const checkpoint&) {
+  return std::nullopt;
 }
 
 /// Returns the answer that refuses a request. Each entry of a batch has the same result.

@@ -49,14 +49,14 @@ call_table::admission call_table::admit(node_id peer, call_id id, time_point now
     return admission::repeated;
   if (calls.under_way.size() >= options_.served_max)
     std::erase_if(calls.under_way, [now](const auto& x) { return x.second <= now; });
-  if (calls.under_way.size() >= options_.served_max)
-    return admission::refused;
-  calls.known.insert(id);
+  calls.known.insert(id); // also a refused call: its caller learns that it has no effect
   calls.order.push_back(id);
   if (calls.order.size() > options_.remembered_max) {
     calls.known.erase(calls.order.front());
     calls.order.pop_front();
   }
+  if (calls.under_way.size() >= options_.served_max)
+    return admission::refused;
   calls.under_way.emplace(id, now + options_.timeout);
   return admission::admitted;
 }

@@ -21,12 +21,15 @@ using std::chrono::milliseconds;
 /// Pause between two attempts, and maximum delay of time-outs.
 constexpr milliseconds attempt_pause{20};
 
+/// Time in which the worker of a former leader may still answer.
+constexpr milliseconds former_worker_time{1000};
+
 /// Rate at which the size of a request adds to the time of an attempt.
 constexpr std::size_t slow_link_bytes_per_second = std::size_t{128} << 10;
 
 using answer_promise =
   std::variant<caf::typed_response_promise<propose_result>, caf::typed_response_promise<propose_batch_result>,
-               caf::typed_response_promise<query_result>>;
+               caf::typed_response_promise<query_result>, caf::typed_response_promise<worker_result>>;
 
 /// Maximum sessions of this node. Each has up to 64 open proposals per partition, so a busy node needs several.
 constexpr std::size_t sessions_max = 64;
@@ -53,6 +56,7 @@ struct forwarded {
   std::optional<time_point> again{};       ///< Time of the next attempt.
   forwarded_reply last{status::node_is_not_leader, {}, "the partition has no known leader", {}};
   request_sender sender{};
+  time_point lost_at = time_point::max(); ///< End of the wait for the worker of a former leader.
 };
 
 queue_cost cost_of_request(const application_request& what) {
@@ -60,6 +64,8 @@ queue_cost cost_of_request(const application_request& what) {
     return cost_of(*proposal);
   if (const auto* batch = std::get_if<propose_batch>(&what))
     return cost_of(*batch);
+  if (const auto* task = std::get_if<worker_request>(&what))
+    return {1, small_request.bytes + task->payload.size()};
   const auto* question = std::get_if<query>(&what);
   return {1, small_request.bytes + (question != nullptr ? question->payload.size() : 0)};
 }
@@ -70,7 +76,7 @@ bool may_forward(const application_request& what) {
 
 /// True if the request may be sent to the leader twice without harm.
 bool is_repeatable(const application_request& what) {
-  if (!may_forward(what))
+  if (!may_forward(what) || std::holds_alternative<worker_request>(what))
     return false;
   if (const auto* proposal = std::get_if<propose>(&what))
     return static_cast<bool>(proposal->client);
@@ -79,7 +85,7 @@ bool is_repeatable(const application_request& what) {
 }
 
 partition_id partition_in(const application_request& what) {
-  return std::visit([](const auto& content) { return content.partition; }, what);
+  return std::visit([](const auto& content) { return partition_named_by(content); }, what);
 }
 
 /// True if the request may still go to another partition.
@@ -118,6 +124,8 @@ status code_of(const application_answer& answer) {
   }
   if (const auto* proposed = std::get_if<propose_result>(&answer))
     return proposed->code;
+  if (const auto* worked = std::get_if<worker_result>(&answer))
+    return worked->code;
   return std::get<query_result>(answer).code;
 }
 
@@ -152,6 +160,7 @@ public:
       [this](const rollback_proposal& what) { return take(rollback_proposal{what}); },
       [this](const checkpoint& what) { return take(checkpoint{what}); },
       [this](query& what) { return take(std::move(what)); },
+      [this](worker_request& what) { return take(std::move(what)); },
       [this](const forwarder_tick&) { on_tick(); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
     };
@@ -251,10 +260,11 @@ private:
   void ask_here(std::uint64_t number) {
     auto& open = open_.at(number);
     const auto& question = std::get<query>(open.what);
-    auto here = parts_.routes->find(question.partition);
+    auto here = parts_.routes->find(partition_in(open.what));
     if (!here && !question.forward)
       return refuse(number, status::restore_in_progress,
-                    "partition " + to_string(question.partition) + " does not run on this node yet; repeat the query");
+                    "partition " + to_string(partition_in(open.what))
+                      + " does not run on this node yet; repeat the query");
     if (!here)
       return send_to_leader(number);
     auto attempt = begin_attempt(open);
@@ -282,9 +292,9 @@ private:
     for (std::size_t i = 0; i < sessions_max; ++i) {
       if (i == sessions_.size())
         sessions_.emplace_back(client_sessions_options{.seed = parts_.seed + i});
-      if (!sessions_[i].has_room(proposal->partition))
+      if (!sessions_[i].has_room(partition_in(open.what)))
         continue;
-      open.own_session = own_number{i, sessions_[i].assign(proposal->partition, log_microseconds())};
+      open.own_session = own_number{i, sessions_[i].assign(partition_in(open.what), log_microseconds())};
       proposal->client = open.own_session->number.client;
       proposal->sequence = open.own_session->number.sequence;
       return;
@@ -308,6 +318,7 @@ private:
   std::uint64_t begin_attempt(forwarded& open) {
     open.again.reset();
     open.is_sent = true;
+    open.lost_at = time_point::max();
     open.sent_at = now();
     return ++open.attempt;
   }
@@ -319,6 +330,9 @@ private:
   }
 
   void on_leader_moved(partition_id partition) {
+    for (auto& [number, open] : open_)
+      if (partition_in(open.what) == partition && std::holds_alternative<worker_request>(open.what))
+        open.lost_at = std::min(open.lost_at, now() + former_worker_time);
     std::vector<std::uint64_t> lost;
     for (const auto& [number, open] : open_)
       if (partition_in(open.what) == partition && !open.is_late && is_repeatable(open.what)
@@ -457,6 +471,11 @@ private:
     std::vector<std::uint64_t> late;
     std::vector<std::uint64_t> due;
     std::vector<std::uint64_t> silent;
+    for (auto next = open_.begin(); next != open_.end();)
+      if (const auto& [number, open] = *next++; open.is_sent && open.lost_at <= now())
+        refuse(number, status::replication_failed,
+               "partition " + to_string(partition_in(open.what))
+                 + " has a new leader, and the former worker has not answered; the outcome is unknown");
     // A sender may end without waiting for the answer. Its request then keeps only the usual time.
     for (auto& [number, open] : open_)
       if (open.patience > parts_.timeout && !open.is_late && open.sender.is_gone()) {
@@ -490,7 +509,7 @@ private:
     auto& open = open_.at(number);
     auto partition = partition_in(open.what);
     auto here = parts_.routes->find(partition);
-    if (!here || std::exchange(open.is_late, true))
+    if (!here || std::holds_alternative<worker_request>(open.what) || std::exchange(open.is_late, true))
       return expire(number, {});
     request(here, caf::infinite, get_partition_status{partition})
       .then(
@@ -511,8 +530,9 @@ private:
     }
     auto outcome = std::holds_alternative<query>(open.what) ? "repeat the query" : "the outcome is unknown";
     refuse(number, status::proposal_timeout,
-           "partition " + to_string(partition_in(open.what)) + " has not answered within "
-             + std::to_string(open.patience.count()) + " ms" + cause + missing + "; " + outcome);
+           (std::holds_alternative<worker_request>(open.what) ? "the worker of partition " : "partition ")
+             + to_string(partition_in(open.what)) + " has not answered within " + std::to_string(open.patience.count())
+             + " ms" + cause + missing + "; " + outcome);
   }
 
   void wake() {
@@ -541,8 +561,8 @@ failure negative_timeout(milliseconds timeout) {
 
 result<partition_id> owner_of(std::uint32_t key_hash, const partition_map* map) {
   if (key_hash > key_hash_max)
-    return invalid_argument("key_hash is " + std::to_string(key_hash) + ", but the maximum is "
-                            + std::to_string(key_hash_max) + ": use route_key");
+    return invalid_argument("the key hash is " + std::to_string(key_hash) + ", but the maximum is "
+                            + std::to_string(key_hash_max) + ": name the key as a text, or use route_key");
   if (map == nullptr || !map->version)
     return failure{status::restore_in_progress, "this node does not know the partition map yet"};
   if (const auto* owner = map->route(key_hash))

@@ -3,7 +3,7 @@
 /// If an answer is lost, the actor repeats the request, unless that could apply an entry twice. Queries, decisions and
 /// checkpoints can always be repeated, and so can proposals in a client session. The node therefore numbers proposals
 /// without a session in sessions of its own (actors/client/client_sessions.hpp). It does not number batches. If
-/// their answer is lost, the outcome is unknown.
+/// their answer is lost, the outcome is unknown. The same holds for requests to workers.
 ///
 /// A request with only a key follows the key to its next partition, unless an earlier attempt may have been applied.
 /// Sessions do not always move with their keys, so the next partition might apply it again.
@@ -19,7 +19,7 @@
 #include "actors/peers/node_caller_actor.hpp"
 #include "actors/peers/node_directory.hpp"
 #include "kommander/messages.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 

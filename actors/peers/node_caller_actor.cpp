@@ -57,7 +57,8 @@ struct open_request {
   node_request what; ///< Without its content after it was sent.
   std::variant<reply_promise<control_result>, reply_promise<range_part>, reply_promise<group_report>,
                reply_promise<load_report>, reply_promise<progress_report>, reply_promise<founding_reply>,
-               reply_promise<forwarded_reply>, reply_promise<status_report>, leader_check, served_call>
+               reply_promise<forwarded_reply>, reply_promise<status_report>, reply_promise<applied_page>, leader_check,
+               served_call>
     promise;
   partition_id elsewhere{}; ///< Partition of which node `asked` was believed to be the leader.
   node_id asked{};
@@ -104,6 +105,7 @@ public:
       [this](founding_call& call) { return ask(std::move(call.what), call.peer); },
       [this](forwarded_request& what) { return ask(std::move(what)); },
       [this](status_question& question) { return ask(std::move(question.what), question.of); },
+      [this](const replica_question& question) { return ask(read_applied{question.what}, question.of); },
       [this](const node_calls& calls) { on_calls(calls); },
       [this](const leader_moved& moved) { on_leader_moved(moved.partition); },
       [this](const caller_tick&) { on_tick(); },
@@ -138,7 +140,7 @@ private:
     wake();
     if (is_same_node(contact, parts_.self))
       ask_here(id, open_.at(id));
-    else if (contact && std::is_same_v<Request, status_request>)
+    else if (contact && (std::is_same_v<Request, status_request> || std::is_same_v<Request, read_applied>))
       send_if_connected(contact, id);
     else if (contact)
       send_to(contact, partition, id);
@@ -395,9 +397,6 @@ private:
       return log_invalid(from, "a call");
     served_call call{from, partition, call_id{received.id}};
     auto is_for_all = std::holds_alternative<member_request>(*what) || std::holds_alternative<founding_request>(*what);
-    if (!is_for_all && !parts_.links->is_member(from))
-      return send_answer(call, refusal_of(*what, status::unauthorized, {},
-                                          parts_.links->short_name(from) + " is not a member of the cluster"));
     switch (table_.admit(from, call.id, now())) {
       case call_table::admission::repeated: return;
       case call_table::admission::refused:
@@ -406,6 +405,9 @@ private:
                                               + parts_.links->short_name(parts_.self)));
       case call_table::admission::admitted: break;
     }
+    if (!is_for_all && !parts_.links->is_member(from)) // after `admit`, so that a duplicate of the call has no effect
+      return end_call(call, refusal_of(*what, status::unauthorized, {},
+                                       parts_.links->short_name(from) + " is not a member of the cluster"));
     if (received.target && !is_for_all)
       return relay(call, received.target, std::move(*what));
     if (auto* step = std::get_if<member_request>(&*what))

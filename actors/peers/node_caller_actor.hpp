@@ -69,6 +69,12 @@ struct status_question {
   status_request what;
 };
 
+/// `read_applied` to the replica on node `of`. 0: to the leader.
+struct replica_question {
+  node_id of;
+  read_applied what;
+};
+
 /// True if the request had no effect, and may succeed when this node repeats it. A stopping node may be this one.
 inline bool is_momentary(status code) noexcept {
   auto how = retry_of(code);
@@ -87,7 +93,8 @@ using node_caller_actor =
   cafx::typed<control_result(control_proposal), range_part(range_export), group_report(group_request),
               control_result(contact_request), control_result(handover_request), load_report(load_question),
               progress_report(progress_request), founding_reply(founding_call), forwarded_reply(forwarded_request),
-              status_report(status_question), void(node_calls), void(leader_moved), void(caller_tick)>;
+              status_report(status_question), applied_page(replica_question), void(node_calls), void(leader_moved),
+              void(caller_tick)>;
 
 struct node_caller_parts {
   node_id self;
@@ -116,3 +123,4 @@ KOMMANDER_LOCAL_MESSAGE(20'314, kommander::founding_call)
 KOMMANDER_LOCAL_MESSAGE(20'291, kommander::founding_reply)
 KOMMANDER_LOCAL_MESSAGE(20'315, kommander::replacement_question)
 KOMMANDER_LOCAL_MESSAGE(20'316, kommander::replacement_permission)
+KOMMANDER_LOCAL_MESSAGE(20'747, kommander::replica_question)

@@ -180,6 +180,18 @@ void fields(Codec& codec, status_report& reply) {
   codec(reply.content);
 }
 
+template <class Codec>
+void fields(Codec& codec, read_applied& request) {
+  codec(request.from, request.until, request.bytes_max, request.turn, request.waits);
+}
+
+template <class Codec>
+void fields(Codec& codec, applied_page& reply) {
+  reply_fields(codec, reply);
+  codec.list(reply.next, 3); // a range in the middle has left
+  codec(reply.entries, reply.merged);
+}
+
 namespace {
 
 template <class Variant>
@@ -231,15 +243,17 @@ bytes shortened(node_reply reply, std::size_t size, std::size_t bytes_max) {
   auto* forwarded = std::get_if<forwarded_reply>(&reply);
   auto* batch =
     forwarded != nullptr && forwarded->answer ? std::get_if<propose_batch_result>(&*forwarded->answer) : nullptr;
-  if (batch != nullptr) {
-    for (auto& result : batch->results) // the beginning of a reason still shows the refusal
-      result.reason.resize(std::min(result.reason.size(), bytes_max / 2 / batch->results.size() + 1));
+  for (auto most = batch != nullptr ? bytes_max / 2 / (batch->results.size() + 1) + 1 : 0; most > 0; most /= 2) {
+    for (auto& result : batch->results) // the status still shows the refusal
+      result.reason.resize(std::min(result.reason.size(), most));
     if (auto body = encode(reply); body.size() <= bytes_max)
       return body;
   }
+  auto has_written =
+    forwarded != nullptr && forwarded->answer && !std::holds_alternative<query_result>(*forwarded->answer);
   auto refuse = [&]<class Reply>(const Reply&) {
     Reply refusal;
-    refusal.code = batch != nullptr ? status::replication_failed : status::payload_too_large;
+    refusal.code = has_written ? status::replication_failed : status::payload_too_large;
     refusal.reason = "the answer has " + std::to_string(size) + " bytes, and nodes send each other "
                      + std::to_string(bytes_max) + " at most";
     return encode(node_reply{std::move(refusal)});
@@ -260,10 +274,12 @@ partition_id partition_of(const node_request& x) noexcept {
     return group->partition;
   if (const auto* range = std::get_if<range_export>(&x))
     return range->what.source;
+  if (const auto* read = std::get_if<read_applied>(&x))
+    return read->from.partition;
   if (const auto* handover = std::get_if<handover_request>(&x))
     return handover->partition;
   if (const auto* forwarded = std::get_if<forwarded_request>(&x))
-    return std::visit([](const auto& what) { return what.partition; }, forwarded->what);
+    return std::visit([](const auto& what) { return partition_named_by(what); }, forwarded->what);
   return {}; // partition 0 keeps the roster
 }
 

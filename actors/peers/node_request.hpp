@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "actors/peers/application_request.hpp"
-#include "kommander/bytes.hpp"
+#include "kommander/detail/applied_reads.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
@@ -234,9 +234,9 @@ struct status_report {
 
 using node_request =
   std::variant<control_proposal, range_export, group_request, member_request, handover_request, leader_load_request,
-               progress_request, founding_request, forwarded_request, status_request>;
+               progress_request, founding_request, forwarded_request, status_request, read_applied>;
 using node_reply = std::variant<control_result, range_part, group_report, load_report, progress_report, founding_reply,
-                                forwarded_reply, status_report>;
+                                forwarded_reply, status_report, applied_page>;
 
 // Type of the answer to each request. Only declared, for `reply_of`.
 control_result reply_to(const control_proposal&);
@@ -249,6 +249,7 @@ progress_report reply_to(const progress_request&);
 founding_reply reply_to(const founding_request&);
 forwarded_reply reply_to(const forwarded_request&);
 status_report reply_to(const status_request&);
+applied_page reply_to(const read_applied&);
 
 template <class Request>
 using reply_of = decltype(reply_to(std::declval<const Request&>()));

@@ -15,13 +15,14 @@ class remote_leaders {
 public:
   static constexpr std::size_t known_max = 100'000; ///< Maximum partitions in the table; more than a cluster has.
 
-  /// Returns the placement of a partition. If the partition follows the roster, `replicas` has all members.
+  /// Returns the placement of a partition. If the partition follows the roster, `replicas` has all members that may lead.
   static partition_placement places_of(const partition_map* map, partition_id partition) {
     const auto* known = map != nullptr ? map->find(partition) : nullptr;
     auto result = known != nullptr ? known->placement : partition_placement{};
     if (known != nullptr && !result.is_placed())
       for (const auto& member : map->roster.members)
-        result.replicas.push_back(member.id);
+        if (!member.read_only)
+          result.replicas.push_back(member.id);
     return result;
   }
 

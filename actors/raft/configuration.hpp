@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "actors/raft/quorum.hpp"
-#include "kommander/bytes.hpp"
 #include "kommander/status.hpp"
+#include "kommander/types.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {

@@ -107,6 +107,7 @@ public:
   bool machine_hangs = false;    ///< `machine_hangs` of the last answer.
   bool disk_full = false;        ///< `disk_full` of the last answer.
   std::uint64_t round_slept = 0; ///< Last round that it answered as quiescent.
+  bool wants_state = false;      ///< `wants_state` of the last answer.
 
 private:
   struct window_slot {

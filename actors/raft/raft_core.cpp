@@ -84,7 +84,7 @@ void raft_core::step(propose_input input) {
   auto ticket = input.entries.front().time;
   for (auto& proposed : input.entries)
     append_entry({log_.last() + 1, state_.current_term, proposed.time, proposed.kind, std::move(proposed.type),
-                  std::move(proposed.payload), proposed.origin});
+                  std::move(proposed.payload), proposed.origin, proposed.key_hash, input.steady_time});
   proposals_.push_back({input.id, log_.last(), state_.current_term, ticket, now_ + options_.proposal_timeout});
 }
 
@@ -132,7 +132,7 @@ void raft_core::step(entries_read_input input) {
   if (!input.peer) {
     apply_reading_ = false;
     apply_read_failed_ = input.entries.empty();
-    if (!input.entries.empty())
+    if (!input.entries.empty() && !disk_.wants_state)
       emit_apply(std::move(input.entries));
     return;
   }
@@ -224,6 +224,7 @@ raft_output raft_core::take_output(bool hold_entries, bool hold_apply) {
   std::vector<entry> held_entries;
   auto holds_no_configuration = configurations_.index() <= taken_; // takes effect when appended, so it must not wait
   auto is_urgent = out_.state || out_.install || out_.truncate_from || !holds_no_configuration;
+  is_urgent = is_urgent || (disk_.wants_state && receiver_.is_importing()); // the import keeps only written entries
   if (hold_entries && !is_urgent && !out_.append.empty()) {
     held_entries.swap(out_.append);
   } else {
@@ -284,7 +285,7 @@ bool raft_core::has_output() const noexcept {
                      || !out_.snapshot_closed.empty() || !out_.snapshot_reads.empty() || !out_.snapshot_writes.empty()
                      || out_.compact.index;
   auto may_apply = !has_failed() && apply_sent_ == applied_ && apply_sent_ < commit_ && !apply_reading_
-                   && !apply_read_failed_ && !receiver_.is_importing();
+                   && !apply_read_failed_ && !receiver_.is_importing() && !disk_.wants_state;
   return has_effects || may_apply || replicate_pending_ || wants_proof() || reportable() != reported_;
 }
 
@@ -384,7 +385,7 @@ void raft_core::advance_commit(log_index index) {
 
 void raft_core::collect_apply() {
   if (has_failed() || apply_sent_ != applied_ || apply_sent_ >= commit_ || apply_reading_ || apply_read_failed_
-      || receiver_.is_importing())
+      || receiver_.is_importing() || disk_.wants_state)
     return;
   auto entries = log_.slice(apply_sent_ + 1, commit_, options_.apply_bytes_max);
   if (!entries.empty()) {

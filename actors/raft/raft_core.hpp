@@ -56,12 +56,14 @@ struct proposed_entry {
   std::string type;
   bytes payload;
   entry_origin origin = {};
+  std::uint32_t key_hash = any_key;
 };
 
 /// Proposal of a client: all of it or nothing. `output.replies` contains the answer with this `id`.
 struct propose_input {
   proposal_id id;
   std::vector<proposed_entry> entries;
+  duration steady_time = {}; ///< As in `entry`.
 };
 
 /// All writes up to this one are durable.
@@ -255,6 +257,7 @@ public:
   void step(const machine_holds_input& input);
   void step(const jump_input& input);
   void step(const compact_input& input);
+  void step(const reseed_input& input);
 
   /// Advances the time, which never goes back. A step above an election timeout counts as a pause of the process:
   /// timers restart, and a leader that may have been replaced steps down. `behind`: the part of the step in which the
@@ -317,7 +320,8 @@ public:
   [[nodiscard]] std::size_t uncommitted_bytes() const noexcept;          ///< Leader: bytes of its own term.
   [[nodiscard]] write_backlog backlog() const noexcept;                  ///< Entries on their way to this node's disk.
   [[nodiscard]] std::uint64_t unknown_senders_rejected() const noexcept; ///< Ignored leader and vote messages.
-  /// Leader: true if `peer` needs compacted entries, and waits for a snapshot or receives one.
+  [[nodiscard]] bool wants_state() const noexcept; ///< True from a `reseed_input` until the import.
+  /// Leader: true if `peer` needs compacted entries or wants the state, and waits for a snapshot or receives one.
   [[nodiscard]] bool needs_snapshot(node_id peer) const noexcept;
   [[nodiscard]] const snapshot_sender& snapshots_sent() const noexcept;
   [[nodiscard]] time_point next_deadline() const noexcept; ///< Latest time for the next `tick`.
@@ -350,10 +354,15 @@ private:
     bool node_full = false;
     bool refused = false;      ///< True if entries were refused, and less than half of the queue is free.
     time_point leader_heard{}; ///< Last time with a known leader, or start of the stall.
+    bool wants_state = false;  ///< True while the state machine gets no entries, because it waits for a snapshot.
+
+    [[nodiscard]] bool applies_nothing() const noexcept {
+      return machine_hangs || wants_state;
+    }
 
     /// True if this node should not lead.
     [[nodiscard]] bool is_impaired() const noexcept {
-      return stalled || machine_hangs;
+      return stalled || applies_nothing();
     }
   };
 
@@ -518,8 +527,10 @@ private:
   void continue_snapshot_transfer(node_id id, progress& peer);
   void tick_snapshots();
   void note_closed();
+  void take_chunk(node_id from, const snapshot_chunk& chunk);
   void answer_chunk(const snapshot_reply& reply);
   void commit_held();
+  [[nodiscard]] bool replaces_state(log_index index) const noexcept;
   void install(snapshot_boundary boundary);
   [[nodiscard]] static bool is_well_formed(const raft_message& message, const snapshot_chunk& chunk);
 

@@ -94,9 +94,9 @@ bool raft_core::may_campaign() const noexcept {
 
 /// Returns the time at which a node campaigns although it does not vote. A leader may be lost after it has sent entries
 /// only to such nodes. A voter with an older log then cannot win if it needs their votes. The node does not count its own
-/// vote, and hands over as soon as it leads.
+/// vote, and hands over as soon as it leads. No voter needs the vote of a read-only member, so that never campaigns.
 time_point raft_core::last_resort() const noexcept {
-  if (group().voters.empty() || log_.last() <= commit_ || is_quiesced())
+  if (options_.read_only || group().voters.empty() || log_.last() <= commit_ || is_quiesced())
     return time_point::max();
   return disk_.leader_heard + last_resort_timeouts * options_.end_election_timeout;
 }

@@ -69,7 +69,7 @@ void raft_core::quiesce_if_all_agree(leader& self) {
 bool raft_core::may_sleep(const heartbeat& beat) const noexcept {
   auto last = log_.last();
   auto has_all = log_.last_position() == beat.commit && commit_ == last && durable_ == last && matched_ == last;
-  auto has_no_requests = proposals_.empty() && reads_.size() == 0 && !transfer_;
+  auto has_no_requests = proposals_.empty() && reads_.size() == 0 && !transfer_ && !disk_.wants_state;
   // A running import may be newer than this heartbeat, so wait for its outcome. Entries that are not applied may have
   // to be read again, which takes time.
   auto is_whole = applied_ == last && state_is_durable() && quarantine_.settled && !receiver_.is_importing();

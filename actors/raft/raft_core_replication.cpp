@@ -100,8 +100,9 @@ void raft_core::on(const raft_message& message, const heartbeat& beat) {
   if (is_quiesced())
     receiver_.close(); // the new leader does not need the session of the old one
   disk_.refused = disk_.refused && is_saturated(2);
-  send(message.from,
-       heartbeat_reply{beat.round, is_quiesced(), disk_.refused, !quarantine_.settled, disk_.machine_hangs});
+  heartbeat_reply reply{beat.round, is_quiesced(), disk_.refused, !quarantine_.settled, disk_.applies_nothing()};
+  reply.wants_state = disk_.wants_state;
+  send(message.from, reply);
 }
 
 void raft_core::on(const raft_message& message, const append_reply& reply) {
@@ -163,6 +164,7 @@ void raft_core::on(const raft_message& message, const heartbeat_reply& reply) {
     peer.quarantined = reply.quarantined;
     peer.machine_hangs = reply.machine_hangs;
     peer.disk_full = reply.disk_full;
+    peer.wants_state = reply.wants_state;
   }
   if (reply.quiesced && reply.round <= self->round)
     peer.round_slept = std::max(peer.round_slept, reply.round);
@@ -172,6 +174,8 @@ void raft_core::on(const raft_message& message, const heartbeat_reply& reply) {
     continue_snapshot_transfer(message.from, peer);
     return;
   }
+  if (peer.wants_state)
+    continue_snapshot_transfer(message.from, peer); // entries continue, because a majority may need this peer
   reply.saturated ? peer.pause() : peer.resume();
   choose_successor(*self);
   if (peer.match() >= log_.last() || peer.paused())

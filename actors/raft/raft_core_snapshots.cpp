@@ -13,6 +13,10 @@
 //
 // After the last part is delivered, the core applies nothing, accepts no entries and does not campaign until it knows
 // the outcome of the import.
+//
+// In a reseed, a follower asks for a snapshot because its state is wrong. It keeps its term, its vote and its log, so it goes
+// on to vote and to acknowledge entries. It applies nothing, and takes only a state that includes all that it has applied. So
+// its state never goes back, and a crash leaves the old state or the new one. It leads only as a last resort.
 #include <algorithm>
 
 #include "actors/raft/raft_core.hpp"
@@ -37,10 +41,12 @@ void raft_core::step(const compact_input& input) {
 
 /// Called when the peer shows that it runs, and needs a snapshot.
 void raft_core::continue_snapshot_transfer(node_id id, progress& peer) {
-  if (peer.match() >= log_.boundary().index) {
+  if (peer.mode() == replication_mode::snapshot && peer.match() >= log_.boundary().index) {
     sender_.close(id); // the peer has acknowledged an entry that is still in the log
     peer.installed(peer.match());
     replicate_pending_ = true;
+  } else if (disk_.wants_state) {
+    return; // the state of this leader is wrong or lost, and must not spread
   } else if (const auto* chunk = sender_.unanswered(id)) {
     if (sender_.repeats(id, peer.round_heard, std::get<leader>(role_).round, now_))
       send(id, *chunk); // the part or its answer may be lost
@@ -84,7 +90,7 @@ void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
   auto& peer = self->peers.at(message.from);
   peer.recently_active = true;
   peer.heard = now_;
-  if (peer.mode() != replication_mode::snapshot)
+  if (!needs_snapshot(message.from))
     return;
   auto is_of_session = reply.session != 0 && sender_.session_of(message.from) == reply.session;
   if (reply.answer == snapshot_answer::wants) {
@@ -93,6 +99,10 @@ void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
   } else if (reply.answer == snapshot_answer::refused) {
     if (is_of_session)
       sender_.fail(message.from, now_);
+  } else if (peer.mode() != replication_mode::snapshot) {
+    peer.wants_state = peer.wants_state && !is_of_session; // its next answer tells if the state was too old
+    if (is_of_session)
+      sender_.close(message.from);
   } else if (reply.index >= log_.boundary().index && reply.index <= log_.last()) {
     // Also accepts the answer of an earlier session, which is still true. Otherwise, snapshots would follow each other.
     sender_.close(message.from);
@@ -106,7 +116,8 @@ void raft_core::on(const raft_message& message, const snapshot_reply& reply) {
 
 bool raft_core::needs_snapshot(node_id peer) const noexcept {
   const auto* self = std::get_if<leader>(&role_);
-  return self != nullptr && self->peers.contains(peer) && self->peers.at(peer).mode() == replication_mode::snapshot;
+  return self != nullptr && self->peers.contains(peer)
+         && (self->peers.at(peer).mode() == replication_mode::snapshot || self->peers.at(peer).wants_state);
 }
 
 const snapshot_sender& raft_core::snapshots_sent() const noexcept {
@@ -115,13 +126,38 @@ const snapshot_sender& raft_core::snapshots_sent() const noexcept {
 
 // -- follower -----------------------------------------------------------------------------------------------------
 
+void raft_core::step(const reseed_input& input) {
+  if (has_failed() || disk_.wants_state == input.wanted || (!input.wanted && receiver_.is_importing()))
+    return;
+  disk_.wants_state = input.wanted;
+  disk_.machine_since = now_;
+  wake();
+  if (auto* self = std::get_if<leader>(&role_); self != nullptr && !disk_.is_impaired())
+    keep_leading(*self);
+  if (input.wanted && !leader_id())
+    for (auto member : group().members())
+      if (member != options_.self)
+        send(member, heartbeat_reply{}); // wakes a quiescent leader
+}
+
+bool raft_core::wants_state() const noexcept {
+  return disk_.wants_state;
+}
+
+/// True if a reseed takes the state as of this entry.
+bool raft_core::replaces_state(log_index index) const noexcept {
+  return disk_.wants_state && !doubts_.awaits_machine() && index >= std::max(apply_sent_, doubts_.machine_index());
+}
+
 void raft_core::on(const raft_message& message, const snapshot_chunk& chunk) {
   if (!is_well_formed(message, chunk))
     return;
   heard_leader(message.from);
   if (has_failed() || receiver_.is_importing())
     return;
-  if (commit_ >= chunk.position.index) {
+  if (replaces_state(chunk.position.index)) {
+    take_chunk(message.from, chunk);
+  } else if (commit_ >= chunk.position.index) {
     receiver_.close();
     if (durable_ >= chunk.position.index)
       answer_chunk({chunk.session, snapshot_answer::installed, 0, chunk.position.index});
@@ -135,13 +171,17 @@ void raft_core::on(const raft_message& message, const snapshot_chunk& chunk) {
     installed_ = snapshot_reply{chunk.session, snapshot_answer::installed, 0, chunk.position.index};
     install({chunk.position, false, chunk.configuration_index, chunk.configuration});
   } else {
-    auto decision = receiver_.take(message.from, chunk, now_);
-    if (decision.write)
-      out_.snapshot_writes.push_back(std::move(*decision.write));
-    if (decision.reply)
-      answer_chunk(*decision.reply);
+    take_chunk(message.from, chunk);
   }
   note_closed();
+}
+
+void raft_core::take_chunk(node_id from, const snapshot_chunk& chunk) {
+  auto decision = receiver_.take(from, chunk, now_);
+  if (decision.write)
+    out_.snapshot_writes.push_back(std::move(*decision.write));
+  if (decision.reply)
+    answer_chunk(*decision.reply);
 }
 
 bool raft_core::is_well_formed(const raft_message& message, const snapshot_chunk& chunk) {
@@ -176,6 +216,7 @@ void raft_core::step(const snapshot_imported_input& input) {
   }
   installed_ = reply;
   install(std::move(boundary));
+  disk_.wants_state = false;
 }
 
 void raft_core::step(const machine_holds_input& input) {
@@ -207,8 +248,13 @@ void raft_core::commit_held() {
 /// Moves the log to the boundary that the state machine has durably installed.
 void raft_core::install(snapshot_boundary boundary) {
   auto at = boundary.position;
-  if (!expect(!is_leader() && at.index > commit_, "an imported snapshot contains no new entries"))
+  if (!expect(!is_leader() && (at.index > commit_ || disk_.wants_state),
+              "an imported snapshot contains no new entries"))
     return;
+  if (at.index == log_.boundary().index) {
+    out_.state = state_; // the log stays as it is, and this write carries the owner's kept state
+    return;
+  }
   auto group = boundary.configuration_index ? decode_configuration(boundary.configuration) : std::nullopt;
   applied_ = std::max(applied_, at.index);
   apply_sent_ = std::max(apply_sent_, at.index);
@@ -227,7 +273,7 @@ void raft_core::install(snapshot_boundary boundary) {
     for (std::size_t i = 0; i < writes_.size(); ++i)
       writes_[i].last = log_index{};
   }
-  commit_ = at.index;
+  commit_ = std::max(commit_, at.index);
   matched_ = std::max(matched_, at.index);
   out_.install = std::move(boundary);
   answer_reads();

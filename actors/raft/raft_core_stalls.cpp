@@ -110,7 +110,7 @@ bool raft_core::avoids_leadership() const noexcept {
 bool raft_core::yields_to_another(const leader& self) const {
   if (is_in_maintenance(options_.self) && now_ >= self.next_hand_over && has_better_leader(self))
     return true;
-  if (!disk_.machine_hangs || now_ - disk_.machine_since < options_.start_election_timeout)
+  if (!disk_.applies_nothing() || now_ - disk_.machine_since < options_.start_election_timeout)
     return false;
   auto best = most_complete_voter(self);
   return best && self.hears(self.peers.at(best));

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/raft_message.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
@@ -96,6 +95,12 @@ struct machine_holds_input {
 /// Lets the log of a single voter continue after the index of the last `machine_holds_input`, although it lacks the entries
 /// before. The first such input commits the log. The second one, when all of it is applied, installs the new boundary.
 struct jump_input {};
+
+/// A follower wants the leader's state in place of its own, whatever its log holds; see raft_core_snapshots.cpp. The wish
+/// ends with the next import. It cannot be withdrawn after the last part of a snapshot.
+struct reseed_input {
+  bool wanted = true; ///< False: the replica continues with its own state.
+};
 
 /// The log may drop the entries up to `index`: the state machine holds them durably. `index` was the last of an
 /// `apply`. The core keeps the entries that it still needs.

@@ -22,6 +22,8 @@ void fields(Codec& codec, map_initialize& command) {
   });
   codec.number(command.replication_factor, members_max);
   codec.fixed(command.cluster);
+  codec(command.machine_version);
+  codec.require(command.machine_version != 0);
 }
 
 template <class Codec>
@@ -55,12 +57,13 @@ void fields(Codec& codec, map_cancel& command) {
 /// Contains only the fields that the step uses.
 template <class Codec>
 void fields(Codec& codec, member_change& command) {
-  codec.choice(command.what, member_step::end_maintenance);
+  codec.choice(command.what, member_step::take_over);
   codec(command.node, command.expected);
   if (command.what == member_step::join) {
     address_fields(codec, command.address, command.zone);
-    codec(command.replaces, command.format);
+    codec(command.replaces, command.format, command.machine_version);
     name_fields(codec, command.name, command.client);
+    codec(command.read_only);
   }
   if (command.what == member_step::leave)
     codec(command.evicted);

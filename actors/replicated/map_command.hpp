@@ -8,8 +8,8 @@
 #include <variant>
 #include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/partition_map.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 
@@ -20,6 +20,7 @@ struct map_initialize {
     members; ///< Ascending by id; at least one. All of them vote; only id, name, addresses and zone count.
   std::uint32_t replication_factor = 0; ///< As in `partition_map`; at most `members_max`.
   std::uint64_t cluster = 0;            ///< As in `partition_map`.
+  std::uint32_t machine_version = 1; ///< As in `partition_map`; at least 1. Members with a higher one report it later.
 
   friend bool operator==(const map_initialize&, const map_initialize&) = default;
 };
@@ -68,12 +69,13 @@ struct map_cancel {
 
 enum class member_step : std::uint8_t {
   join = 0,              ///< Becomes a learner. For a member: updates its name, addresses and zone.
-  promote = 1,           ///< A learner that has caught up becomes a voter.
+  promote = 1,           ///< A learner that has caught up becomes a voter, or a read-only member.
   leave = 2,             ///< Begins to leave all partitions.
   stay = 3,              ///< Stops leaving, and becomes a learner, because some partitions may have removed it already.
   remove = 4,            ///< Has left all partitions.
   begin_maintenance = 5, ///< Transfers its leaderships, and takes none until the end of the maintenance.
   end_maintenance = 6,
+  take_over = 7, ///< Only in `recover_offline`: a read-only survivor becomes the voter of its replicas.
 };
 
 /// Step of one member.
@@ -88,6 +90,8 @@ struct member_change {
   std::string name = {};   ///< Join: as in `member_info`.
   endpoint client = {};    ///< Join: as in `member_info`.
   std::uint8_t format = 1; ///< Join: as in `member_info`.
+  std::uint32_t machine_version = 1; ///< Join: as in `member_info`.
+  bool read_only = false;            ///< Join: as in `member_info`.
 
   friend bool operator==(const member_change&, const member_change&) = default;
 };

@@ -60,11 +60,11 @@ template <class Codec>
 void fields(Codec& codec, member_info& member) {
   codec(member.id);
   address_fields(codec, member.address, member.zone);
-  codec.choice(member.role, member_role::leaving);
+  codec.choice(member.role, member_role::read_only);
   codec(member.joined);
   codec(member.evicted);
   name_fields(codec, member.name, member.client);
-  codec(member.maintenance, member.format);
+  codec(member.maintenance, member.format, member.machine_version, member.read_only);
 }
 
 template <class Codec>

@@ -117,6 +117,9 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
   if (map_.version)
     return repeated({}, {}); // each new leader may repeat it
   map_.roster = first_roster(command.members);
+  map_.machine_version = command.machine_version;
+  for (auto& member : map_.roster.members)
+    member.machine_version = command.machine_version;
   map_.replication_factor = command.replication_factor;
   map_.cluster = command.cluster;
   auto nodes = voters_for_replicas();
@@ -144,6 +147,7 @@ map_outcome map_state::apply(operation_id, const map_restore& command) {
       return occupied(operation, operation.source);
   auto founder = command.founder;
   founder.role = member_role::voter;
+  founder.machine_version = map_.machine_version;
   founder.joined = map_.roster.version + 1;
   if (auto wrong = wrong_with_first({founder}); !wrong.empty())
     return refused(status::invalid_argument, std::move(wrong));
@@ -334,18 +338,20 @@ map_outcome map_state::apply(operation_id, const member_change& change) {
                      member_name(map_.roster, change.node) + " cannot begin maintenance: " + name(partition->id)
                        + " has no replica on another voter outside maintenance. Raise its replication factor, or end "
                          "the maintenance of another node");
-  if (change.what == member_step::join && change.format < map_.format)
-    return refused(status::invalid_argument, (change.name.empty() ? member_name(map_.roster, change.node) : change.name)
-                                               + " has an older release, which reads formats up to "
-                                               + std::to_string(change.format) + ", but the cluster uses format "
-                                               + std::to_string(map_.format)
-                                               + ": install the release of the other members on it");
+  if (change.what == member_step::join)
+    if (auto why = why_too_old(change.format, change.machine_version, map_); !why.empty())
+      return refused(status::invalid_argument,
+                     (change.name.empty() ? member_name(map_.roster, change.node) : change.name) + " " + why);
   auto found = change_roster(map_.roster, change);
   if (found.code != status::success)
     return refused(found.code, std::move(found.reason));
   if (!found.changed)
     return repeated({}, {});
-  map_.format = std::max(map_.format, common_format(map_.roster));
+  for (auto& partition : map_.partitions)
+    if (exists(&partition))
+      follow_read_only(partition.placement, map_.roster, map_.version + 1);
+  map_.format = std::max(map_.format, common_to_all(map_.roster, &member_info::format));
+  map_.machine_version = common_to_all(map_.roster, &member_info::machine_version); // no member has a lower one
   return changed({}, {});
 }
 
@@ -372,6 +378,15 @@ map_outcome map_state::apply(operation_id, const map_prefer& change) {
   if (!zone.empty() && std::ranges::find(members, zone, &member_info::zone) == members.end())
     return refused(status::invalid_argument,
                    "no member is in zone \"" + zone + "\": use a zone of the members, which is their setting zone");
+  auto may_lead = [&](const member_info& member) {
+    return !member.read_only
+           && (change.preferred.node ? is_same_node(member.id, change.preferred.node)
+                                     : member.zone == change.preferred.zone);
+  };
+  if (change.preferred.is_set() && std::ranges::none_of(members, may_lead))
+    return refused(status::invalid_argument, (node ? member_name(map_.roster, node) + " is read-only"
+                                                   : "all members in zone \"" + zone + "\" are read-only")
+                                               + ", and a read-only member never leads: prefer a voter");
   auto* found = change.partition ? find(change.partition) : nullptr;
   if (change.partition && !exists(found))
     return missing(change.partition, map_);
@@ -508,11 +523,13 @@ partition_id map_state::add_partition(partition_id id, bool routed, const hash_r
   added.created = map_.version + 1;
   added.created_by_split = receiving;
   added.initial_range = added.range;
+  added.initial_machine_version = map_.machine_version;
   added.initial_voters = map_.roster.in_role(member_role::voter);
   added.placement.factor = factor;
   added.placement.version = added.created;
   if (auto wanted = replicas_wanted(map_, added.placement, added.initial_voters.size()); wanted > 0) {
     added.placement.replicas = added.initial_voters = nodes.choose(wanted, {});
+    added.placement.read_only = map_.roster.read_only_members();
     nodes.place({}, added.placement.replicas);
   }
   map_.partitions.insert(std::ranges::lower_bound(map_.partitions, added.id, {}, &partition_info::id), added);

@@ -18,6 +18,7 @@ void fields(Codec& codec, partition_placement& placement) {
   node_ids(codec, placement.former, members_max);
   codec.choice(placement.phase, placement_phase::switching);
   codec(placement.version);
+  node_ids(codec, placement.read_only, members_max);
 }
 
 template <class Codec>
@@ -27,7 +28,7 @@ void fields(Codec& codec, partition_info& partition) {
   codec.flags(partition.routed, partition.created_by_split);
   codec(partition.range, partition.current, partition.created, partition.initial_range);
   node_ids(codec, partition.initial_voters, members_max);
-  codec(partition.placement, partition.preferred);
+  codec(partition.placement, partition.preferred, partition.initial_machine_version);
 }
 
 template <class Codec>
@@ -80,7 +81,7 @@ void map_state::content(Codec& codec) {
   codec.list(ended_);
   codec.number(map_.replication_factor, members_max);
   codec.fixed(map_.cluster);
-  codec(map_.preferred, map_.format, map_.roster);
+  codec(map_.preferred, map_.format, map_.machine_version, map_.roster);
 }
 
 void map_state::encode(byte_writer& out) const {
@@ -104,7 +105,8 @@ bool map_state::is_consistent() const {
   if (!map_.version)
     return *this == map_state{};
   if (!kommander::is_consistent(map_.roster) || map_.roster.version.value() > map_.version.value()
-      || map_.format < common_format(map_.roster))
+      || map_.format < common_to_all(map_.roster, &member_info::format)
+      || map_.machine_version != common_to_all(map_.roster, &member_info::machine_version))
     return false;
   auto belongs = [&](const partition_info& x) {
     return x.id <= id_max && x.current && x.created <= map_.version && !x.initial_voters.empty()

@@ -58,6 +58,8 @@ ownership_change change_of(ownership_step what, const operation_info& operation,
     if (owner != nullptr && owner->routed)
       result.owns = owner->range;
   }
+  if (what == ownership_step::activate)
+    result.machine_version = map.machine_version;
   result.without_data = (at_target || what == ownership_step::release) && operation.application_moves_data;
   return result;
 }

@@ -14,7 +14,7 @@ void fields(Codec& codec, ownership_change& change) {
   codec.choice(change.step, ownership_step::ready);
   codec(change.what, change.current, change.owns);
   codec.flags(change.without_data, change.last);
-  codec(change.attempt, change.number, change.offset, change.library, change.data);
+  codec(change.attempt, change.number, change.offset, change.library, change.data, change.machine_version);
 }
 
 bytes encode(const ownership_change& change) {
@@ -167,6 +167,18 @@ bool ownership::is_fenced(std::uint32_t key_hash) const noexcept {
   if (!fence_)
     return false;
   return !fence_->routed || fence_->all || (key_hash != any_key && fence_->range.contains(key_hash));
+}
+
+/// A fence covers one end of the range, or all of it.
+std::optional<served_keys> ownership::served() const noexcept {
+  if (!serves_ || is_fenced(any_key) || (is_fenced(owns_.first) && is_fenced(owns_.last)))
+    return std::nullopt;
+  auto range = owns_;
+  if (is_fenced(owns_.first))
+    range.first = fence_->range.last + 1;
+  else if (fence_ && fence_->range.overlaps(owns_))
+    range.last = fence_->range.first - 1;
+  return served_keys{current_, routed_ ? std::optional{range} : std::nullopt};
 }
 
 ownership::obstacle ownership::obstacle_for(std::uint32_t key_hash, generation expected) const noexcept {

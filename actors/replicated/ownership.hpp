@@ -39,6 +39,8 @@ struct ownership_change {
   bytes library;             ///< Import, number 0: the library's own state of the moving keys.
   bytes data;                ///< Import: data exported by the source's state machine.
   bool last = false;         ///< Import: true for the last part.
+  /// Import and activate: version of the state machine in the map after the fence, so at least that of the source.
+  std::uint32_t machine_version = 1;
 
   friend bool operator==(const ownership_change&, const ownership_change&) = default;
 };
@@ -47,6 +49,14 @@ bytes encode(const ownership_change& change);
 
 /// Parses a change. Unset if `data` is invalid.
 std::optional<ownership_change> decode_ownership_change(const bytes& data);
+
+/// Keys for which a partition accepts writes in one generation.
+struct served_keys {
+  generation current;
+  std::optional<hash_range> range; ///< Unset: the partition owns no range of keys.
+
+  friend bool operator==(const served_keys&, const served_keys&) = default;
+};
 
 class ownership {
 public:
@@ -79,6 +89,19 @@ public:
   /// False: a split still fills the partition.
   [[nodiscard]] bool serves() const noexcept {
     return serves_;
+  }
+
+  /// Returns the keys without the fenced ones. Unset: the partition serves nothing.
+  [[nodiscard]] std::optional<served_keys> served() const noexcept;
+
+  /// True if the partition owns a range of keys.
+  [[nodiscard]] bool is_routed() const noexcept {
+    return routed_;
+  }
+
+  /// Returns the keys with the fenced ones. Only for a partition that `is_routed`.
+  [[nodiscard]] hash_range owns() const noexcept {
+    return owns_;
   }
 
   [[nodiscard]] generation current() const noexcept {

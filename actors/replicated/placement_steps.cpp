@@ -21,7 +21,8 @@ bool ascends(const std::vector<node_id>& ids) {
   return (ids.empty() || ids.front()) && std::ranges::adjacent_find(ids, std::ranges::greater_equal{}) == ids.end();
 }
 
-/// Returns the voters until the switch. A group that follows the roster may be behind it, so any member may vote.
+/// Returns the voters until the switch. A group that follows the roster may be behind it, so any member may vote,
+/// except a read-only one.
 std::vector<node_id> present_voters(const partition_placement& placement, const cluster_roster& roster) {
   if (placement.phase == placement_phase::adding)
     return placement.former;
@@ -29,7 +30,8 @@ std::vector<node_id> present_voters(const partition_placement& placement, const 
     return placement.replicas;
   std::vector<node_id> all;
   for (const auto& member : roster.members)
-    all.push_back(member.id);
+    if (!member.read_only)
+      all.push_back(member.id);
   return all;
 }
 
@@ -58,6 +60,7 @@ placement_outcome add(partition_info& partition, const cluster_roster& roster, c
     return {};
   placement.former = present_voters(placement, roster);
   placement.replicas = step.replicas;
+  placement.read_only = roster.read_only_members();
   auto adds = !std::ranges::includes(placement.former, step.replicas);
   placement.phase = adds ? placement_phase::adding : placement_phase::switching;
   return {status::success, {}, true};
@@ -91,6 +94,20 @@ placement_outcome change_placement(partition_info& partition, const cluster_rost
   return result;
 }
 
+void follow_read_only(partition_placement& placement, const cluster_roster& roster, map_version next) {
+  auto wanted = roster.read_only_members();
+  if (!placement.is_placed() || placement.read_only == wanted)
+    return;
+  auto has_taken_over = [&](node_id id) {
+    const auto* member = roster.find(id);
+    return member != nullptr && member->role == member_role::voter;
+  };
+  if (auto survivor = std::ranges::find_if(placement.read_only, has_taken_over); survivor != placement.read_only.end())
+    placement = {placement.factor, {*survivor}, {}, placement_phase::settled, next};
+  placement.read_only = std::move(wanted);
+  placement.version = next;
+}
+
 std::size_t replicas_wanted(const partition_map& map, const partition_placement& placement,
                             std::size_t voters) noexcept {
   auto factor = placement.factor != 0 ? placement.factor : map.replication_factor;
@@ -111,9 +128,11 @@ bool is_consistent(const partition_info& partition, const partition_map& map) {
     return false;
   if (placement.phase == placement_phase::adding && std::ranges::includes(placement.former, placement.replicas))
     return false;
-  auto is_member = [&](node_id id) { return map.roster.find(id) != nullptr; };
-  return partition.state == partition_state::removed
-         || (std::ranges::all_of(placement.replicas, is_member) && std::ranges::all_of(placement.former, is_member));
+  if (partition.state == partition_state::removed)
+    return true;
+  auto may_vote = [&](node_id id) { return map.roster.find(id) != nullptr && !map.roster.is_read_only(id); };
+  return std::ranges::all_of(placement.replicas, may_vote) && std::ranges::all_of(placement.former, may_vote)
+         && placement.read_only == (placement.is_placed() ? map.roster.read_only_members() : std::vector<node_id>{});
 }
 
 } // namespace kommander

@@ -31,6 +31,10 @@ struct placement_outcome {
 placement_outcome change_placement(partition_info& partition, const cluster_roster& roster, const map_place& step,
                                    map_version next);
 
+/// Gives each read-only member of a changed roster a replica, in map version `next`. A member that has taken over becomes
+/// the only voter in the same step: a version without its replica would delete its log.
+void follow_read_only(partition_placement& placement, const cluster_roster& roster, map_version next);
+
 /// Returns the wanted number of replicas with this number of voters. 0: no placement of its own.
 std::size_t replicas_wanted(const partition_map& map, const partition_placement& placement,
                             std::size_t voters) noexcept;

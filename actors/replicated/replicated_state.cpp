@@ -5,6 +5,7 @@
 
 #include "actors/replicated/map_fields.hpp"
 #include "actors/replicated/restored_part.hpp"
+#include "actors/replicated/version_raise.hpp"
 
 namespace kommander {
 
@@ -14,7 +15,13 @@ namespace {
 entry_outcome refusal(const entry& x, const session_table::answer& known, std::uint64_t first_sequence) {
   auto remedy = "begin a new session with the time in microseconds since 1970, now " + std::to_string(first_sequence);
   switch (known.what) {
-    case session_table::knowledge::done: return {status::success, known.first.ticket, known.first.index, {}};
+    case session_table::knowledge::done:
+      return {status::success,
+              known.first.ticket,
+              known.first.index,
+              {},
+              0,
+              x.kind == entry_kind::command ? std::optional{x.origin} : std::nullopt};
     case session_table::knowledge::no_room:
       return {
         status::proposal_queue_full,
@@ -34,13 +41,24 @@ entry_outcome refusal(const entry& x, const session_table::answer& known, std::u
   }
 }
 
+result_table::is_needed needed_by(const session_table& sessions, const ticket_table& tickets) {
+  return [&](const hlc_timestamp& ticket, const entry_origin& origin) {
+    return origin.client ? sessions.remembers(origin, ticket) : tickets.find_decided(ticket) != nullptr;
+  };
+}
+
 } // namespace
+
+void replicated_state::note_time(const entry& x) noexcept {
+  milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
+  sessions_.advance(x.steady_time);
+}
 
 bool replicated_state::commit_if_plain(const entry& x) noexcept {
   if (x.kind != entry_kind::command || x.origin.client)
     return false;
   last_delivered_ = index_ = x.index;
-  milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
+  note_time(x);
   return true;
 }
 
@@ -48,7 +66,7 @@ replicated_state::effect replicated_state::commit(entry x) {
   if (commit_if_plain(x))
     return {std::move(x), std::nullopt};
   index_ = x.index;
-  milliseconds_ = std::max(milliseconds_, x.time.milliseconds());
+  note_time(x);
   auto known = x.origin.client ? std::optional{sessions_.commit(x, milliseconds_)} : std::nullopt;
   auto is_fresh = !known || known->what == session_table::knowledge::fresh;
   auto result =
@@ -60,7 +78,7 @@ replicated_state::effect replicated_state::commit(entry x) {
 
 replicated_state::effect replicated_state::commit_kind(entry&& x) {
   switch (x.kind) {
-    case entry_kind::command: return {std::move(x), std::nullopt};
+    case entry_kind::command: results_.expect(x.time, x.origin); return {std::move(x), std::nullopt};
     case entry_kind::prepared: tickets_.commit(x); return {};
     case entry_kind::decision: return commit_decision(x);
     case entry_kind::checkpoint: checkpoint_ = x.index; return {};
@@ -73,11 +91,41 @@ replicated_state::effect replicated_state::commit_kind(entry&& x) {
   }
 }
 
+// -- results --------------------------------------------------------------------------------------------------------
+
+void replicated_state::note_result(const hlc_timestamp& ticket, const payload_result* result) {
+  results_.note(ticket, result);
+  if (results_.is_crowded()) // with some room, so that the next answers need no further pass
+    results_.trim(needed_by(sessions_, tickets_), results_.weight() > result_table::bytes_max
+                                                    ? result_table::bytes_max / 4 * 3
+                                                    : result_table::bytes_max);
+}
+
+void replicated_state::explain(const entry_origin& origin, propose_result& result) const {
+  if (const auto* record = results_.find(result.ticket))
+    record->explain(result);
+  else if (!needed_by(sessions_, tickets_)(result.ticket, origin)) // later requests have taken its place
+    proposal_record{.is_lost = true}.explain(result);
+}
+
+bytes replicated_state::with_results(const bytes& earlier) const {
+  auto state = decode(earlier);
+  if (!state || state->results_.size() == 0)
+    return earlier;
+  state->results_.complete_from(results_, needed_by(sessions_, tickets_));
+  return state->encode();
+}
+
 // -- control entries ------------------------------------------------------------------------------------------------
 
 replicated_state::effect replicated_state::commit_control(entry&& x) {
   if (is_restored_part(x.payload))
     return {std::move(x), std::nullopt};
+  if (auto raise = decode_version_raise(x.payload)) {
+    if (takes_version(raise->version))
+      machine_version_ = raise->version;
+    return {};
+  }
   auto cannot_be_read = entry_outcome{status::invalid_argument, {}, {}, "the entry cannot be read"};
   if (!is_system_) {
     auto change = decode_ownership_change(x.payload);
@@ -95,12 +143,16 @@ replicated_state::effect replicated_state::commit_control(entry&& x) {
 }
 
 replicated_state::effect replicated_state::commit_ownership(entry&& x, const ownership_change& change) {
+  auto owned_before = ownership_.owns();
   auto found = ownership_.commit(change);
   if (found.code != status::success)
     return {std::nullopt, entry_outcome{found.code, {}, {}, std::move(found.reason)}};
   if (!found.is_new)
     return {};
-  take_over(found.library);
+  machine_version_ = std::max(machine_version_, change.machine_version);
+  auto source_end = take_over(found.library);
+  if (change.step == ownership_step::activate || change.step == ownership_step::release)
+    moves_.add({index_, change.what, owned_before, source_end});
   if (change.step == ownership_step::activate && change.without_data)
     sessions_.distrust_earlier(milliseconds_);
   auto has_moved = change.step == ownership_step::release;
@@ -121,23 +173,38 @@ void replicated_state::begin_restored_log(log_index index) noexcept {
 
 bytes replicated_state::encode_moving(const moving_state& what) const {
   std::string result;
-  byte_writer{result}.formatted(sessions_.for_move(), tickets_.moving(what));
+  auto sessions = sessions_.for_move();
+  auto tickets = tickets_.moving(what);
+  auto results = results_;
+  results.trim(needed_by(sessions, tickets), result_table::moved_bytes_max);
+  byte_writer{result}.formatted(sessions, tickets, results, milliseconds_, std::max(last_change(), log_index{1}));
   return bytes{std::move(result)};
 }
 
 /// Ignores unreadable content: the application's data are complete, and only the sessions of the clients are unknown.
-void replicated_state::take_over(const bytes& library) {
+/// Returns the source's `last_change`. 0: unknown.
+log_index replicated_state::take_over(const bytes& library) {
   if (library.empty())
-    return;
+    return {};
   byte_reader in{library};
   session_table sessions;
   ticket_table tickets;
-  in.formatted(sessions, tickets);
+  result_table results;
+  std::uint64_t milliseconds = 0;
+  log_index source_end;
+  in.formatted(sessions, tickets, results, milliseconds, source_end);
   if (!in.complete())
-    return;
+    return {};
+  milliseconds_ = std::max(milliseconds_, std::min(milliseconds, hlc_timestamp::milliseconds_max));
+  tickets.move_deadlines(sessions.steady_time(), steady_time());
+  results.complete_from(results_,
+                        needed_by(sessions_, tickets_)); // both know the requests from before an earlier split
+  results_.complete_from(results, needed_by(sessions, tickets));
+  results_.add(results);
   sessions_.add(sessions);
   tickets_.add(tickets);
   taken_over_at_ = index_;
+  return source_end;
 }
 
 replicated_state::effect replicated_state::commit_decision(const entry& x) {
@@ -152,6 +219,7 @@ replicated_state::effect replicated_state::commit_decision(const entry& x) {
                           {},
                           {},
                           "proposal " + ticket + " is moving to partition " + to_string(ownership_.fence()->target)}};
+  auto key_hash = open != nullptr ? open->key_hash : any_key;
   auto found = tickets_.commit(x, *decision);
   using effect_of = ticket_table::effect;
   switch (found.what) {
@@ -173,10 +241,14 @@ replicated_state::effect replicated_state::commit_decision(const entry& x) {
     default: break;
   }
   effect result{std::nullopt, entry_outcome{status::success, decision->ticket, found.index, {}}};
-  if (auto& part = found.deliver)
-    result.deliver =
-      entry{x.index,     x.term, decision->ticket, entry_kind::command, std::move(part->type), std::move(part->payload),
-            part->origin};
+  if (decision->what == verdict::commit)
+    result.outcome->result_of = entry_origin{};
+  if (auto& part = found.deliver) {
+    results_.expect(decision->ticket, {});
+    result.deliver = entry{
+      x.index,      x.term,   decision->ticket, entry_kind::command, std::move(part->type), std::move(part->payload),
+      part->origin, key_hash, x.steady_time};
+  }
   return result;
 }
 
@@ -186,13 +258,32 @@ void replicated_state::content(Codec& codec) {
   if (is_system_)
     codec(map_);
   else
-    codec(ownership_);
+    codec(ownership_, machine_version_, moves_);
 }
 
 bytes replicated_state::encode() const {
   std::string result;
   byte_writer out{result};
-  out.formatted_by([&] { const_cast<replicated_state*>(this)->content(out); }); // a writer changes nothing
+  out.formatted_by([&] {
+    const_cast<replicated_state*>(this)->content(out); // a writer changes nothing
+    out(results_);
+  });
+  if (!record_.empty())
+    out(record_);
+  return bytes{std::move(result)};
+}
+
+bytes replicated_state::with_record(const bytes& state, const bytes& record) {
+  std::string result{state.view()};
+  if (!record.empty())
+    byte_writer{result}(record);
+  return bytes{std::move(result)};
+}
+
+bytes replicated_state::encode_common() const {
+  std::string result;
+  byte_writer out{result};
+  out.formatted_by([&] { const_cast<replicated_state*>(this)->content(out); });
   return bytes{std::move(result)};
 }
 
@@ -201,6 +292,11 @@ std::optional<replicated_state> replicated_state::decode(const bytes& data) {
   in.get_format();
   replicated_state result;
   result.content(in);
+  in(result.results_);
+  if (in.remaining() > 0) {
+    in(result.record_);
+    in.require(!result.record_.empty());
+  }
   if (!in.complete())
     return std::nullopt;
   return result;

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "kommander/bytes.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {

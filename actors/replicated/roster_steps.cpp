@@ -86,6 +86,8 @@ roster_outcome join(cluster_roster& roster, const member_change& change) {
   added.name = change.name;
   added.client = change.client;
   added.format = change.format;
+  added.machine_version = change.machine_version;
+  added.read_only = change.read_only;
   added.maintenance = was_in_maintenance;
   auto where = std::ranges::lower_bound(roster.members, change.node, {}, &member_info::id);
   roster.members.insert(where, std::move(added));
@@ -95,22 +97,41 @@ roster_outcome join(cluster_roster& roster, const member_change& change) {
 roster_outcome join_again(cluster_roster& roster, member_info& member, const member_change& change) {
   if (member.role == member_role::leaving)
     return busy_leaving(roster, member, "it may join again when it has left");
+  if (member.read_only != change.read_only)
+    return roster_refused(
+      status::invalid_argument,
+      name(member) + " has joined " + (member.read_only ? "with" : "without")
+        + " read_only, and a member cannot change this. Start it with its former setting, or with empty directories");
   if (member.address == change.address && member.zone == change.zone && member.name == change.name
-      && member.client == change.client && member.format == change.format)
+      && member.client == change.client && member.format == change.format
+      && member.machine_version == change.machine_version)
     return {};
   member.address = change.address;
   member.zone = change.zone;
   member.name = change.name;
   member.client = change.client;
   member.format = change.format;
+  member.machine_version = change.machine_version;
   return next_version(roster);
 }
 
 roster_outcome promote(cluster_roster& roster, member_info& member) {
-  if (member.role == member_role::voter)
+  auto role = member.read_only ? member_role::read_only : member_role::voter;
+  if (member.role == role)
     return {};
   if (member.role == member_role::leaving)
     return busy_leaving(roster, member, "it does not become a voter");
+  member.role = role;
+  return next_version(roster);
+}
+
+roster_outcome take_over(cluster_roster& roster, member_info& member) {
+  if (!member.read_only)
+    return {};
+  if (member.role == member_role::leaving)
+    return busy_leaving(roster, member, "it does not become a voter");
+  member.read_only = false;
+  member.maintenance = false;
   member.role = member_role::voter;
   return next_version(roster);
 }
@@ -180,9 +201,8 @@ roster_outcome end_maintenance(cluster_roster& roster, member_info& member) {
 roster_outcome remove(cluster_roster& roster, const member_info& member) {
   auto id = member.id;
   if (member.role != member_role::leaving)
-    return roster_refused(status::errored, name(member) + " is a " + std::string{to_string(member.role)}
-                                             + " in roster version " + to_string(roster.version)
-                                             + ": it must leave first");
+    return roster_refused(status::errored, name(member) + " is a " + role_text(member.role) + " in roster version "
+                                             + to_string(roster.version) + ": it must leave first");
   std::erase_if(roster.members, [id](const member_info& x) { return x.id == id; });
   return next_version(roster);
 }
@@ -193,6 +213,28 @@ std::string member_name(const cluster_roster& roster, node_id id) {
   auto is_it = [id](const member_info& member) { return is_same_node(member.id, id); }; // perhaps with another disk
   auto found = std::ranges::find_if(roster.members, is_it);
   return found != roster.members.end() ? name(*found) : name(id);
+}
+
+std::string why_too_old(std::uint8_t format, std::uint32_t machine_version, const partition_map& map) {
+  if (format < map.format)
+    return "has an older release, which reads formats up to " + std::to_string(format)
+           + ", but the cluster uses format " + std::to_string(map.format)
+           + ": install the release of the other members on it";
+  return why_machine_too_old(machine_version, map.machine_version);
+}
+
+std::string why_machine_too_old(std::uint32_t machine_version, std::uint32_t used) {
+  if (machine_version >= used)
+    return {};
+  return "has version " + std::to_string(machine_version) + " of the state machine, but the cluster uses version "
+         + std::to_string(used) + ", which never falls: start it with a release of the application that has version "
+         + std::to_string(used) + " or higher";
+}
+
+std::string role_text(member_role role) {
+  if (role == member_role::read_only)
+    return "read-only member";
+  return role == member_role::leaving ? "leaving member" : std::string{to_string(role)};
 }
 
 std::string wrong_with_first(const std::vector<member_info>& members) {
@@ -231,7 +273,7 @@ roster_outcome change_roster(cluster_roster& roster, const member_change& change
     return roster_refused(status::stale_membership, "the change of " + name(roster, change) + " is for roster version "
                                                       + to_string(change.expected) + ", but the present one is "
                                                       + to_string(roster.version));
-  if (change.what > member_step::end_maintenance)
+  if (change.what > member_step::take_over)
     return roster_refused(status::invalid_argument, "there is no such step of " + name(roster, change));
   auto* member = const_cast<member_info*>(present); // NOLINT: the roster is not const
   if (change.what == member_step::join) {
@@ -250,13 +292,15 @@ roster_outcome change_roster(cluster_roster& roster, const member_change& change
     case member_step::stay: return stay(roster, *member);
     case member_step::begin_maintenance: return begin_maintenance(roster, *member);
     case member_step::end_maintenance: return end_maintenance(roster, *member);
+    case member_step::take_over: return take_over(roster, *member);
     default: return remove(roster, *member);
   }
 }
 
 bool is_consistent(const cluster_roster& roster) {
   auto is_possible = [&](const member_info& x) {
-    return x.joined && x.joined <= roster.version && (!x.evicted || x.role == member_role::leaving);
+    return x.joined && x.joined <= roster.version && (!x.evicted || x.role == member_role::leaving)
+           && x.role != (x.read_only ? member_role::voter : member_role::read_only);
   };
   auto votes = [](const member_info& x) { return x.role == member_role::voter; };
   return roster.version && wrong_with_first(roster.members).empty() && std::ranges::all_of(roster.members, is_possible)

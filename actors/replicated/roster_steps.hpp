@@ -5,6 +5,7 @@
 ///  - At least one voter is not leaving, so it can complete all changes of the roster.
 ///  - Members ascend by id, and there are at most `members_max`.
 ///  - Only leaving members have `evicted`.
+///  - A member with `read_only` is no voter, and only such a member has the role `read_only`.
 ///  - A member begins maintenance or leaves only if another voter is outside maintenance, and so may lead.
 ///  - A node may have several members with different disks, but all except one are leaving.
 #pragma once
@@ -39,6 +40,9 @@ struct roster_outcome {
 /// Returns the name of a member, for the user. If the roster has no name for it: "node 5".
 std::string member_name(const cluster_roster& roster, node_id id);
 
+/// Returns a member in this role as a noun for the user, for example "read-only member".
+std::string role_text(member_role role);
+
 /// Returns the reason why a cluster cannot begin with these members. Empty: it can.
 std::string wrong_with_first(const std::vector<member_info>& members);
 
@@ -51,9 +55,17 @@ roster_outcome change_roster(cluster_roster& roster, const member_change& change
 /// True if a sequence of steps can lead to this roster.
 bool is_consistent(const cluster_roster& roster);
 
-/// Returns the newest format that all members read.
-inline std::uint8_t common_format(const cluster_roster& roster) {
-  return std::ranges::min(roster.members, {}, &member_info::format).format;
+/// Returns the newest `format` or `machine_version` that all members have.
+template <class Number>
+Number common_to_all(const cluster_roster& roster, Number member_info::*which) {
+  return std::ranges::min(roster.members, {}, which).*which;
 }
+
+/// Returns why a cluster with `map` refuses a node with this format and version, as a sentence without its subject.
+/// Empty: the node is new enough.
+std::string why_too_old(std::uint8_t format, std::uint32_t machine_version, const partition_map& map);
+
+/// The same for the version of the state machine alone. `used`: the version of the cluster.
+std::string why_machine_too_old(std::uint32_t machine_version, std::uint32_t used);
 
 } // namespace kommander

@@ -16,15 +16,15 @@ constexpr std::size_t moved_with_results_max = 1024;
 // -- requests -------------------------------------------------------------------------------------------------------
 
 /// Returns null if the session is unknown or has expired. A dated one is valid until it raises the floor.
-const session_table::session* session_table::find(client_id client, std::uint64_t milliseconds) const {
+const session_table::session* session_table::find(client_id client) const {
   auto found = sessions_.find(client);
   auto is_valid =
-    found != sessions_.end() && (found->second.is_dated() || !found->second.is_idle_too_long(milliseconds));
+    found != sessions_.end() && (found->second.is_dated() || !found->second.is_idle_too_long(steady_time_));
   return is_valid ? &found->second : nullptr;
 }
 
 session_table::answer session_table::look_up(const entry_origin& x, std::uint64_t milliseconds) const {
-  const auto* known = find(x.client, milliseconds);
+  const auto* known = find(x.client);
   if (known == nullptr)
     return {admission(x.sequence, milliseconds), {}};
   if (auto done = known->results.find(x.sequence); done != known->results.end())
@@ -42,26 +42,27 @@ session_table::knowledge session_table::admission(std::uint64_t sequence, std::u
     return sequence > floor_ && sequence <= sequence_max(milliseconds) ? knowledge::fresh : knowledge::expired;
   if (sequence != 1)
     return knowledge::expired; // an expired session may have applied it
-  return counted(milliseconds) < limits_.counted ? knowledge::fresh : knowledge::no_room;
+  return counted(steady_time_) < limits_.counted ? knowledge::fresh : knowledge::no_room;
 }
 
 session_table::answer session_table::commit(const entry& x, std::uint64_t milliseconds) {
   const auto& [client, sequence] = x.origin;
+  advance(x.steady_time);
   auto known = look_up(x.origin, milliseconds);
   auto goes_on = known.what == knowledge::done && known.first.ticket == x.time;
   if (known.what != knowledge::fresh && !goes_on) {
     if (known.what == knowledge::done)
-      sessions_[client].seen = milliseconds;
+      sessions_[client].seen = moment(steady_time_);
     return known;
   }
-  if (find(client, milliseconds) == nullptr) {
+  if (find(client) == nullptr) {
     auto floor = sequence >= dated_sequence_min ? floor_ : 0;
-    remove_if([=](client_id, const session& each) { return each.is_idle_too_long(milliseconds); });
+    remove_if([this](client_id, const session& each) { return each.is_idle_too_long(steady_time_); });
     sessions_[client].forgotten = floor; // the session may have been here before
   }
   auto& mine = sessions_[client];
   auto needs_room = mine.results.empty();
-  mine.seen = milliseconds;
+  mine.seen = moment(steady_time_);
   mine.last = std::max(mine.last, sequence);
   top_ = std::max(top_, sequence);
   if (mine.results.size() == results_max && !goes_on)
@@ -70,6 +71,14 @@ session_table::answer session_table::commit(const entry& x, std::uint64_t millis
   if (needs_room) // only then, so other requests have no cost
     make_room(limits_.with_results, client);
   return {};
+}
+
+bool session_table::remembers(const entry_origin& origin, const hlc_timestamp& ticket) const {
+  auto known = sessions_.find(origin.client);
+  if (known == sessions_.end())
+    return false;
+  auto done = known->second.results.find(origin.sequence);
+  return done != known->second.results.end() && done->second.ticket == ticket;
 }
 
 void session_table::close(client_id client) {
@@ -90,10 +99,8 @@ std::size_t session_table::size() const noexcept {
     std::ranges::count_if(sessions_, [](const auto& each) { return !each.second.results.empty(); }));
 }
 
-std::size_t session_table::counted(std::uint64_t milliseconds) const noexcept {
-  auto counts = [=](const auto& each) {
-    return !each.second.is_dated() && !each.second.is_idle_too_long(milliseconds);
-  };
+std::size_t session_table::counted(duration steady_time) const noexcept {
+  auto counts = [=](const auto& each) { return !each.second.is_dated() && !each.second.is_idle_too_long(steady_time); };
   return static_cast<std::size_t>(std::ranges::count_if(sessions_, counts));
 }
 
@@ -166,6 +173,10 @@ void session_table::refuse_up_to(std::uint64_t floor, const session_table& excep
 }
 
 void session_table::add(session_table other) {
+  auto here = moment(steady_time_);
+  auto there = moment(other.steady_time_);
+  for (auto& [client, each] : other.sessions_)
+    each.seen = here - std::min(here, there - std::min(there, each.seen));
   auto their_floor = other.floor_;
   other.refuse_up_to(floor_, *this);
   refuse_up_to(their_floor, other);

@@ -9,6 +9,7 @@
 /// A *counted* session begins with 1, so no floor can protect it. It stays for an hour, and their number has a limit.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -25,7 +26,7 @@ class session_table {
 public:
   // All replicas must use the same values, so these are not settings. Other values require a new format of the log.
   static constexpr std::size_t results_max = 64; ///< Results per session, and maximum open requests of a client.
-  static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Time without a request, by the clock of the log.
+  static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Steady time without a request.
 
   /// Maximum distance of a number above all earlier ones and the log's time. So no client can use up the numbers.
   static constexpr std::uint64_t leap_max = 60'000'000;
@@ -69,12 +70,25 @@ public:
     result first;
   };
 
-  /// Returns the answer that the request would get if it were committed next, at `milliseconds`.
+  /// Takes the steady time of a committed entry. Only this time ends sessions.
+  void advance(duration steady_time) noexcept {
+    steady_time_ = std::max(steady_time_, steady_time);
+  }
+
+  [[nodiscard]] duration steady_time() const noexcept {
+    return steady_time_;
+  }
+
+  /// Returns the answer that the request would get if it were committed next. In all functions, `milliseconds` is the time
+  /// of the log's tickets, which limits the numbers of dated sessions.
   [[nodiscard]] answer look_up(const entry_origin& origin, std::uint64_t milliseconds) const;
 
   /// Records a committed entry with an origin. `fresh`: apply it. All entries of a proposal share its ticket, so they
   /// get the same answer.
   answer commit(const entry& committed, std::uint64_t milliseconds);
+
+  /// True if the session has the result of this request, with this ticket.
+  [[nodiscard]] bool remembers(const entry_origin& origin, const hlc_timestamp& ticket) const;
 
   /// Drops the results of a session. Its requests up to now are `expired`.
   void close(client_id client);
@@ -87,7 +101,7 @@ public:
 
   /// Adds the sessions of a partition with keys that move here. All known requests remain known. If a client has used a
   /// number for different requests in both partitions, the answer is `expired` from then on, because a retry would be
-  /// ambiguous.
+  /// ambiguous. Each session keeps its age.
   void add(session_table other);
 
   /// Returns a number with which a dated session can begin.
@@ -97,7 +111,7 @@ public:
   [[nodiscard]] std::size_t size() const noexcept;
 
   /// Returns the number of counted sessions that have not expired. These cannot make room.
-  [[nodiscard]] std::size_t counted(std::uint64_t milliseconds) const noexcept;
+  [[nodiscard]] std::size_t counted(duration steady_time) const noexcept;
 
   /// Returns the number of all sessions in memory.
   [[nodiscard]] std::size_t remembered() const noexcept {
@@ -109,13 +123,24 @@ public:
     codec(table.limits_.with_results, table.limits_.dated, table.limits_.counted, table.floor_, table.top_);
     codec.require(table.limits_.with_results > 0 && table.limits_.dated > 0 && table.floor_ <= table.top_);
     codec.list(table.sessions_);
+    auto steady = static_cast<std::uint64_t>(table.steady_time_.count());
+    codec.number(steady, steady_time_max.count());
+    if constexpr (Codec::reads)
+      table.steady_time_ = duration{steady};
   }
 
   friend bool operator==(const session_table&, const session_table&) = default;
 
 private:
+  static constexpr std::uint64_t expiry = expiry_milliseconds * 1000;
+
+  /// Returns the steady time in microseconds, with an offset. So a new log can express the age of the sessions that move there.
+  static std::uint64_t moment(duration steady_time) noexcept {
+    return static_cast<std::uint64_t>(steady_time.count()) + 2 * expiry;
+  }
+
   struct session {
-    std::uint64_t seen = 0;      ///< Last request, in milliseconds of the log's time.
+    std::uint64_t seen = 0;      ///< The `moment` of the last request.
     std::uint64_t forgotten = 0; ///< Results up to this sequence were dropped.
     std::uint64_t last = 0;      ///< Highest applied sequence.
     std::map<std::uint64_t, result> results;
@@ -124,8 +149,8 @@ private:
       return last >= dated_sequence_min;
     }
 
-    [[nodiscard]] bool is_idle_too_long(std::uint64_t milliseconds) const noexcept {
-      return milliseconds > seen && milliseconds - seen > expiry_milliseconds;
+    [[nodiscard]] bool is_idle_too_long(duration steady_time) const noexcept {
+      return moment(steady_time) > seen && moment(steady_time) - seen > expiry;
     }
 
     void forget_oldest();
@@ -141,7 +166,7 @@ private:
     friend bool operator==(const session&, const session&) = default;
   };
 
-  [[nodiscard]] const session* find(client_id client, std::uint64_t milliseconds) const;
+  [[nodiscard]] const session* find(client_id client) const;
   [[nodiscard]] knowledge admission(std::uint64_t sequence, std::uint64_t milliseconds) const;
   [[nodiscard]] std::uint64_t sequence_max(std::uint64_t milliseconds) const noexcept;
   void make_room(std::size_t with_results, client_id spared);
@@ -158,6 +183,7 @@ private:
   std::uint64_t floor_ = 0; ///< Highest sequence of the removed dated sessions.
   std::uint64_t top_ = 0;   ///< Highest sequence of all sessions, and at least the floor.
   std::map<client_id, session> sessions_;
+  duration steady_time_{}; ///< Steady time of the latest entry.
 };
 
 } // namespace kommander

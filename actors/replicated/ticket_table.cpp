@@ -20,6 +20,9 @@ void fields(Codec& codec, ticket_decision& decision) {
   codec.choice(decision.what, verdict::rollback);
   codec(decision.part, decision.parts);
   codec.require(decision.part < decision.parts);
+  codec(decision.has_content);
+  if (decision.has_content)
+    codec(decision.type, decision.payload, decision.origin.client, decision.origin.sequence, decision.key_hash);
 }
 
 bytes encode(const ticket_decision& decision) {
@@ -141,6 +144,13 @@ ticket_table ticket_table::moving(const moving_state& what) const {
   for (const auto& ticket : decided_order_)
     result.remember(ticket, decided_.at(ticket));
   return result;
+}
+
+void ticket_table::move_deadlines(duration source, duration target) {
+  auto from = static_cast<std::uint64_t>(source.count());
+  for (auto& [ticket, x] : open_)
+    if (x.decide_before != 0)
+      x.decide_before = static_cast<std::uint64_t>(target.count()) + std::max(x.decide_before, from + 1) - from;
 }
 
 void ticket_table::add(const ticket_table& other) {

@@ -23,14 +23,24 @@ struct ticket_decision {
   hlc_timestamp ticket;
   verdict what = verdict::commit;
   std::uint64_t part = 0, parts = 1;
+  /// True if the fields below repeat the prepared entry. Feeds need them, because that entry may be compacted, or in the
+  /// log of another partition.
+  bool has_content = false;
+  std::string type = {};
+  bytes payload = {};
+  entry_origin origin = {};
+  std::uint32_t key_hash = any_key;
 
   friend bool operator==(const ticket_decision&, const ticket_decision&) = default;
 };
 
+/// Maximum size of an encoded decision besides its type and payload, in bytes.
+inline constexpr std::size_t decision_overhead = 64;
+
 bytes encode(const ticket_decision& decision);
 std::optional<ticket_decision> decode_decision(const bytes& data);
 
-/// Returns the payload of a `prepared` entry: deadline (milliseconds since 1970; 0: none), key hash, and the
+/// Returns the payload of a `prepared` entry: deadline (microseconds of the steady time; 0: none), key hash, and the
 /// application's payload.
 bytes prepare(std::uint64_t decide_before, const bytes& payload, std::uint32_t key_hash = any_key);
 
@@ -53,8 +63,8 @@ public:
   };
 
   struct undecided {
-    log_index index; ///< Index of the last entry.
-    std::uint64_t decide_before = 0;
+    log_index index;                  ///< Index of the last entry.
+    std::uint64_t decide_before = 0;  ///< As in `prepare`.
     std::uint32_t key_hash = any_key; ///< Key hash of the written key.
     std::vector<prepared_entry> entries;
     hlc_timestamp committed_by; ///< Decision that is delivering it. 0: none.
@@ -117,6 +127,9 @@ public:
 
   /// Returns the open tickets that move with `what`, and all known decisions, for the target.
   [[nodiscard]] ticket_table moving(const moving_state& what) const;
+
+  /// Converts the deadlines from the steady time of a source to that of a target. Each keeps its remaining time.
+  void move_deadlines(duration source, duration target);
 
   /// Adds the tickets of a source.
   void add(const ticket_table& other);

@@ -3,7 +3,6 @@
 
 #include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/types.hpp"
 

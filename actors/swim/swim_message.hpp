@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "actors/swim/liveness.hpp"
-#include "kommander/bytes.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {

@@ -8,6 +8,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "actors/caf/virtual_time.hpp"
+
 using namespace std::chrono_literals;
 
 namespace kommander::testing {
@@ -20,6 +22,40 @@ struct client_task {
 
 /// Virtual time between two checks of a condition.
 constexpr auto pause = 50ms;
+
+/// Results of one node's state machine, over all its starts.
+struct given_results {
+  struct given {
+    hlc_timestamp ticket; ///< After a recovery, another entry may have the same index.
+    std::string text;
+  };
+
+  std::map<partition_id, std::map<log_index, given>> of;
+  std::map<partition_id, std::string> changed; ///< First entry that has got another result after a restart.
+
+  void add(partition_id partition, std::span<const entry> entries, const std::vector<entry_result>& results) {
+    std::map<log_index, std::string> texts;
+    for (const auto& each : results)
+      if (each.refused || !each.answer.empty())
+        texts.try_emplace(each.index,
+                          (each.refused ? "the refusal \"" : "the answer \"") + std::string{each.answer.view()} + "\"");
+    for (const auto& each : entries) {
+      given now{each.time, std::move(texts[each.index])};
+      auto& before = of[partition].try_emplace(each.index, now).first->second;
+      if (before.ticket == now.ticket && before.text != now.text)
+        changed.try_emplace(partition, "entry " + to_string(each.index) + " of partition " + to_string(partition)
+                                         + " has got " + shown(before) + ", and after a restart " + shown(now));
+      before = std::move(now);
+    }
+  }
+
+  static std::string shown(const given& result) {
+    return result.text.empty() ? "an empty answer" : result.text.substr(0, 200);
+  }
+};
+
+constexpr const char* only_the_entries =
+  "A state machine may depend on nothing but the entries: no clock, no random numbers";
 
 } // namespace
 
@@ -41,6 +77,7 @@ struct cluster::delivered {
 
   std::map<partition_id, std::vector<line>> lines;
   std::map<partition_id, log_index> begins; ///< Index of the machine's initial or imported state.
+  std::shared_ptr<given_results> results = std::make_shared<given_results>();
 
   void begin(partition_id partition, log_index after) {
     begins[partition] = after;
@@ -59,6 +96,12 @@ struct cluster::delivered {
       lines[partition].push_back({each.index, each.type, each.payload});
   }
 
+  void add_results(partition_id partition, std::span<const entry> entries, const applied& reply) {
+    while (!entries.empty() && entries.front().index <= begins[partition]) // an import has overtaken it
+      entries = entries.subspan(1);
+    results->add(partition, entries, reply.results);
+  }
+
   bool holds(partition_id partition, log_index index, const std::string& payload) {
     if (index <= begins[partition])
       return true;
@@ -73,9 +116,12 @@ struct cluster::slot {
   raft_actor handle;
   std::shared_ptr<bool> runs = std::make_shared<bool>(false); ///< False also if a request has stopped the node.
   bool joins = false;                                         ///< True if the node is not one of the initial members.
+  bool read_only = false;                                     ///< True if the node has the setting `read_only`.
   std::uint32_t disks = 0;                                    ///< Number of earlier disks.
   bool was_member = false;                                    ///< True if a roster had the node with its present disk.
   std::shared_ptr<delivered> lines = std::make_shared<delivered>();
+  caf::actor_addr exporter = {}; ///< The state machine, if it is a `full_state_machine`. Does not keep it alive.
+  caf::actor_addr divider = {};  ///< The same for a `divisible_state_machine`.
 };
 
 namespace {
@@ -99,7 +145,7 @@ auto told_to(Self* self, Machine inner) {
   return [=](const Message& message) { self->send(inner, message); };
 }
 
-/// Calls `seen` with each request and its reply. An error is an empty reply, unless the state machine has thrown.
+/// Calls `seen` with each request and its reply, which is null for an error. An exception is not seen.
 template <class Message, class Reply, class Self, class Machine, class Seen>
 auto watched_by(Self* self, Machine inner, Seen seen) {
   return [=](const Message& message) {
@@ -107,12 +153,12 @@ auto watched_by(Self* self, Machine inner, Seen seen) {
     self->request(inner, caf::infinite, message)
       .then(
         [=](const Reply& reply) mutable {
-          seen(message, reply);
+          seen(message, &reply);
           promise.deliver(reply);
         },
         [=](caf::error& why) mutable {
           if (!cafx::thrown_text(why))
-            seen(message, Reply{});
+            seen(message, nullptr);
           promise.deliver(std::move(why));
         });
     return promise;
@@ -125,21 +171,31 @@ typename Machine::behavior_type recorder(typename Machine::pointer self, std::sh
                                          const Machine& inner) {
   cafx::use_library_handlers(self);
   self->link_to(inner);
-  auto applies = [=](const apply_entries& message, const applied& reply) {
-    auto rest = std::min(reply.stop ? reply.stop->rest.size() : 0, message.entries.size());
-    to->add(message.partition, std::span{message.entries}.first(message.entries.size() - rest));
+  auto applies = [=](const apply_entries& message, const applied* reply) {
+    auto rest = std::min(reply != nullptr && reply->stop ? reply->stop->rest.size() : 0, message.entries.size());
+    auto handled = std::span{message.entries}.first(message.entries.size() - rest);
+    to->add(message.partition, handled);
+    if (reply != nullptr)
+      to->add_results(message.partition, handled, *reply);
   };
-  auto starts = [=](const get_durable_index& query, const durable_state& state) {
-    to->begin(query.partition, state.index);
+  auto starts = [=](const get_durable_index& query, const durable_state* state) {
+    to->begin(query.partition, state != nullptr ? state->index : log_index{});
   };
-  auto imports = [=](const import_state& part, const import_result& result) {
-    if (result.ok && part.last)
+  auto imports = [=](const import_state& part, const import_result* result) {
+    if (result != nullptr && result->ok && part.last)
       to->begin(part.partition, part.index);
   };
+  auto drops = [=](const drop_partition& message) {
+    to->results->of.erase(message.partition);
+    to->results->changed.erase(message.partition);
+    self->send(caf::actor_cast<full_state_machine>(inner), message);
+  };
   if constexpr (std::is_same_v<Machine, state_machine>)
-    return {watched_by<apply_entries, applied>(self, inner, applies)};
+    return {watched_by<apply_entries, applied>(self, inner, applies), passed_to<machine_query>(self, inner)};
   else if constexpr (std::is_same_v<Machine, full_state_machine>)
     return {watched_by<apply_entries, applied>(self, inner, applies),
+            passed_to<machine_query>(self, inner),
+            drops,
             watched_by<get_durable_index, durable_state>(self, inner, starts),
             passed_to<export_state>(self, inner),
             told_to<end_export>(self, inner),
@@ -147,6 +203,8 @@ typename Machine::behavior_type recorder(typename Machine::pointer self, std::sh
             told_to<abort_import>(self, inner)};
   else
     return {watched_by<apply_entries, applied>(self, inner, applies),
+            passed_to<machine_query>(self, inner),
+            drops,
             watched_by<get_durable_index, durable_state>(self, inner, starts),
             passed_to<export_state>(self, inner),
             told_to<end_export>(self, inner),
@@ -168,9 +226,53 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, cons
     result = system.spawn(recorder<full_state_machine, Lines>, std::move(to), inner.full);
   else
     result = system.spawn(recorder<state_machine, Lines>, std::move(to), inner.plain);
-  result.queries = inner.queries;
-  result.drops = inner.drops;
+  result.version = inner.version;
   return result;
+}
+
+// -- exports --------------------------------------------------------------------------------------------------------
+
+/// Session that no node uses. The kit has one export at a time.
+constexpr std::uint64_t kit_session = std::uint64_t{1} << 61;
+
+constexpr std::size_t kit_part_bytes = std::size_t{1} << 20;
+
+struct exported {
+  std::string data;
+  std::uint64_t digest = 0;
+};
+
+/// Unset: the state machine has ended, refuses the export, or does not answer.
+template <class Machine, class Request>
+std::optional<exported> export_of(cluster& nodes, const caf::actor_addr& address, partition_id partition,
+                                  Request request) {
+  auto machine = caf::actor_cast<Machine>(address);
+  if (!machine)
+    return std::nullopt;
+  std::optional<exported> all{std::in_place};
+  for (auto last = false; !last;) {
+    auto open = nodes.ask<state_chunk>(machine, request);
+    nodes.scheduler.run_until([&] { return open->done(); }, 10s);
+    if (!open->value) {
+      all.reset();
+      break;
+    }
+    all->data += open->value->data.view();
+    all->digest += open->value->digest;
+    request.cursor = open->value->cursor;
+    last = open->value->last;
+    cluster::require(last || !request.cursor.empty(), "each exported part but the last one has a cursor");
+  }
+  caf::anon_send(machine, end_export{partition, kit_session});
+  nodes.scheduler.settle();
+  return all;
+}
+
+std::optional<exported> keys_of(cluster& nodes, const caf::actor_addr& machine, partition_id partition,
+                                hash_range keys) {
+  moving_state what{{}, partition, {}, true, keys, false};
+  return export_of<divisible_state_machine>(nodes, machine, partition,
+                                            export_range{what, kit_session, {}, kit_part_bytes});
 }
 
 void require_down(const cluster& nodes, std::size_t number) {
@@ -210,8 +312,10 @@ cluster::~cluster() {
 void cluster::end() {
   if (!system)
     return;
-  for (auto& own : slots_)
+  for (auto& own : slots_) {
     caf::anon_send_exit(std::exchange(own->handle, {}), caf::exit_reason::kill);
+    own->exporter = own->divider = caf::actor_addr{};
+  }
   caf::anon_send_exit(std::exchange(client_, {}), caf::exit_reason::kill);
   scheduler.settle();
   system.reset();
@@ -254,6 +358,7 @@ raft_config cluster::config_of(node_number number) const {
   config.port = static_cast<std::uint16_t>(7000 + number);
   config.disk_number = slot_of(number).disks;
   config.enable_leader_balancer = false; // only elections move leaders
+  config.read_only = slot_of(number).read_only;
   config.log_level = "off";
   if (options_.adjust)
     options_.adjust(config);
@@ -266,7 +371,7 @@ raft_parts cluster::parts_of(node_number number) const {
   parts.transport = in_process_transport(network);
   auto joins = slot_of(number).joins;
   for (std::size_t i = 1; i <= slots_.size(); ++i)
-    if (joins ? i != number && is_up(i) : !slot_of(i).joins) {
+    if (joins ? i != number && (is_up(i) || up().empty()) : !slot_of(i).joins) {
       parts.bootstrap.members.push_back({node_id{i}, {"127.0.0.1", static_cast<std::uint16_t>(7000 + i)}});
       parts.bootstrap.names.emplace(node_id{i}, "n" + std::to_string(i));
     }
@@ -277,8 +382,17 @@ raft_parts cluster::parts_of(node_number number) const {
 result<raft_actor> cluster::start(node_number number) {
   auto& own = slot_of(number);
   require_down(*this, number);
-  own.lines = std::make_shared<delivered>();
-  auto machine = record(*system, own.lines, machines_(*system, number));
+  auto inner = machines_(*system, number);
+  if (virtual_time::is_detached(caf::actor_cast<caf::strong_actor_ptr>(inner.plain))) {
+    caf::anon_send_exit(inner.plain, caf::exit_reason::kill);
+    return invalid_argument(
+      "the state machine is a detached actor, but its thread does not follow virtual time: spawn it "
+      "without caf::detached, or set keyed_state_options::detached to false");
+  }
+  own.lines = std::make_shared<delivered>(delivered{{}, {}, own.lines->results});
+  auto machine = record(*system, own.lines, std::exchange(inner, {}));
+  own.exporter = machine.full.address();
+  own.divider = machine.divisible.address();
   auto started = spawn_raft(*system, config_of(number), parts_of(number), machine);
   if (!started)
     return started;
@@ -288,6 +402,8 @@ result<raft_actor> cluster::start(node_number number) {
     *runs = false;
     caf::anon_send_exit(recording, caf::exit_reason::unreachable); // it may wait for a state machine that hangs
   });
+  if (options_.started)
+    options_.started(*started, number);
   return started;
 }
 
@@ -318,6 +434,17 @@ std::size_t cluster::add_node() {
   own.joins = true;
   own.log = options_.log ? options_.log(slots_.size()) : memory_wal();
   return slots_.size();
+}
+
+std::size_t cluster::join_read_only_node() {
+  auto number = add_node();
+  slot_of(number).read_only = true;
+  auto name = "node " + std::to_string(number);
+  auto started = start(number);
+  require(started.ok(), name + " starts: " + (started ? "" : started.error().message));
+  auto joined = await(ask<operation_result>(node(number), join{}));
+  require(joined.code == status::success, name + " joins: " + joined.reason);
+  return number;
 }
 
 operation_result cluster::stop(node_number number) {
@@ -360,6 +487,7 @@ void cluster::replace_disk(node_number number, wal_factory log) {
   own.joins = true;
   ++own.disks;
   own.was_member = false;
+  own.lines = std::make_shared<delivered>();
 }
 
 // -- requests -----------------------------------------------------------------------------------------------------
@@ -373,12 +501,14 @@ void cluster::send_later(caf::strong_actor_ptr receiver, caf::message request,
 
 pending_ptr<propose_result> cluster::propose_later(node_number number, partition_id partition, std::string type,
                                                    std::string payload,
-                                                   std::function<void(const propose_result&)> answered) {
+                                                   std::function<void(const propose_result&)> answered,
+                                                   request_key key) {
   auto answer = std::make_shared<pending<propose_result>>();
   auto to = slot_of(number).handle;
   propose message;
   message.forward = false;
   message.partition = partition;
+  message.key = key;
   message.type = std::move(type);
   message.payloads.push_back(bytes::copy(payload));
   send_later(caf::actor_cast<caf::strong_actor_ptr>(to), caf::make_message(std::move(message)),
@@ -388,7 +518,7 @@ pending_ptr<propose_result> cluster::propose_later(node_number number, partition
                  return;
                }
                auto result = cafx::take<propose_result>(*received).value();
-               if (result.code == status::success)
+               if (result.code == status::success || result.code == status::refused)
                  acknowledged_.push_back({partition, result.index, payload});
                if (answered)
                  answered(result);
@@ -401,6 +531,7 @@ std::size_t cluster::leader_of(partition_id partition) {
   for (auto waited = 0ms; waited < 1min; waited += pause) {
     auto majority = replicas_of(partition) / 2 + 1;
     auto hosts = hosts_of(partition);
+    std::erase_if(hosts, [this](std::size_t i) { return slot_of(i).read_only; });
     for (auto i : hosts) {
       auto known = await(ask<leader_result>(node(i), is_leader{partition}));
       if (known.code != status::success)
@@ -425,12 +556,21 @@ std::size_t cluster::leader_of(partition_id partition) {
                         + " voters, and the nodes that are up are: " + numbers_up()};
 }
 
-void cluster::propose_surely(partition_id partition, const std::string& type, const std::string& payload) {
+propose_result cluster::propose_surely(request_key key, const std::string& type, const std::string& payload) {
+  wait_until([&] { return read_map(), map_.route(key.hash()) != nullptr; },
+             "a partition owns the key of \"" + payload + "\"");
+  return propose_surely(map_.route(key.hash())->id, type, payload, key);
+}
+
+propose_result cluster::propose_surely(partition_id partition, const std::string& type, const std::string& payload,
+                                       request_key key) {
   constexpr auto tries_max = 1000;
   for (auto tries = 1;; ++tries) {
-    auto answer = await(propose_later(leader_of(partition), partition, type, payload));
+    auto answer = await(propose_later(leader_of(partition), partition, type, payload, {}, key));
     if (answer.code == status::success)
-      return;
+      return answer;
+    if (answer.code == status::partition_moved && key && (read_map(), map_.route(key.hash()) != nullptr))
+      partition = map_.route(key.hash())->id;
     if (tries == tries_max || retry_of(answer.code) == retry::never)
       throw cluster_failure{"\"" + payload + "\" was not acknowledged in " + std::to_string(tries)
                             + " tries; the last answer was " + std::string{to_string(answer.code)} + ": "
@@ -511,34 +651,123 @@ std::string cluster::difference() {
       if (std::ranges::binary_search(partitions, partition) && !slot_of(i).lines->holds(partition, index, payload))
         return "node " + std::to_string(i) + " does not hold \"" + payload + "\", which was acknowledged at index "
                + to_string(index) + " of partition " + to_string(partition);
+  for (auto p : partitions)
+    if (auto wrong = entry_difference(p); !wrong.empty())
+      return wrong;
   for (auto p : partitions) {
-    auto running = hosts_of(p);
-    if (running.empty())
+    auto wrong = result_difference(p);
+    if (wrong.empty())
+      wrong = state_difference(p);
+    if (wrong.empty())
+      wrong = foreign_keys(p);
+    if (!wrong.empty())
+      return wrong;
+  }
+  return {};
+}
+
+std::string cluster::entry_difference(partition_id partition) {
+  auto running = hosts_of(partition);
+  if (running.empty())
+    return {};
+  auto begin = log_index{}; // the comparison begins after the latest initial or imported state
+  for (auto i : running)
+    begin = std::max(begin, slot_of(i).lines->begins[partition]);
+  const auto first = slot_of(running.front()).lines->after(partition, begin);
+  for (auto i : running) {
+    const auto other = slot_of(i).lines->after(partition, begin);
+    if (auto [one, two] = std::ranges::mismatch(first, other); one != first.end() || two != other.end())
+      return "nodes " + std::to_string(running.front()) + " and " + std::to_string(i)
+             + " received different entries of partition " + to_string(partition) + " from index "
+             + to_string(one != first.end() ? one->index : two->index) + " on";
+  }
+  for (std::size_t i = 1; i < first.size(); ++i)
+    if (first[i - 1].index >= first[i].index)
+      return "entry " + to_string(first[i].index) + " of partition " + to_string(partition)
+             + " was delivered out of order, or twice";
+  return {};
+}
+
+std::string cluster::result_difference(partition_id partition) const {
+  std::map<log_index, std::pair<std::size_t, const given_results::given*>> known;
+  for (auto i : hosts_of(partition)) {
+    auto& own = *slot_of(i).lines->results;
+    if (auto changed = own.changed.find(partition); changed != own.changed.end())
+      return "on node " + std::to_string(i) + ", " + changed->second + ". " + only_the_entries
+             + ". If it skips entries that it has stored, make it a full_state_machine";
+    for (const auto& [index, result] : own.of[partition])
+      if (auto [number, first] = known.try_emplace(index, i, &result).first->second;
+          first->ticket == result.ticket && first->text != result.text)
+        return "entry " + to_string(index) + " of partition " + to_string(partition) + " has got "
+               + given_results::shown(*first) + " on node " + std::to_string(number) + ", and "
+               + given_results::shown(result) + " on node " + std::to_string(i) + ". " + only_the_entries;
+  }
+  return {};
+}
+
+/// Follows the rule of `kommanderctl check`, and also fails where that tool cannot tell.
+std::string cluster::state_difference(partition_id partition) {
+  std::optional<exported> first;
+  std::size_t first_node = 0;
+  for (auto i : hosts_of(partition)) {
+    const auto& own = slot_of(i);
+    if (!own.exporter)
       continue;
-    auto begin = log_index{}; // the comparison begins after the latest initial or imported state
-    for (auto i : running)
-      begin = std::max(begin, slot_of(i).lines->begins[p]);
-    const auto first = slot_of(running.front()).lines->after(p, begin);
-    for (auto i : running) {
-      const auto other = slot_of(i).lines->after(p, begin);
-      if (auto [one, two] = std::ranges::mismatch(first, other); one != first.end() || two != other.end())
-        return "nodes " + std::to_string(running.front()) + " and " + std::to_string(i)
-               + " received different entries of partition " + to_string(p) + " from index "
-               + to_string(one != first.end() ? one->index : two->index) + " on";
+    scheduler.settle();
+    auto replica = call(i, get_partition_status{partition});
+    if (!replica || !replica->failure.empty())
+      continue;
+    auto state = export_of<full_state_machine>(
+      *this, own.exporter, partition, export_state{partition, kit_session, replica->applied, {}, kit_part_bytes});
+    if (!state) // a `keyed_state` without a folder gives no snapshots, but moves its keys
+      state = keys_of(*this, own.divider, partition, {});
+    if (!state)
+      continue;
+    if (!first) {
+      first = std::move(state);
+      first_node = i;
+    } else if (first->data != state->data && (first->digest != state->digest || first->digest == 0)) {
+      return "nodes " + std::to_string(first_node) + " and " + std::to_string(i)
+             + " have different states of partition " + to_string(partition) + " after the same entries. "
+             + only_the_entries
+             + (first->digest == state->digest ? ". If only the order of its export differs, set state_chunk::digest"
+                                               : "");
     }
-    for (std::size_t i = 1; i < first.size(); ++i)
-      if (first[i - 1].index >= first[i].index)
-        return "entry " + to_string(first[i].index) + " of partition " + to_string(p)
-               + " was delivered out of order, or twice";
+  }
+  return {};
+}
+
+/// An export without keys may have a header. So the size of each foreign range is compared with that of a single hash.
+std::string cluster::foreign_keys(partition_id partition) {
+  const auto* known = map_.find(partition);
+  auto running = hosts_of(partition);
+  if (known == nullptr || !known->routed || map_.running_at(partition) != nullptr || running.empty()
+      || std::ranges::any_of(map_.operations, &operation_info::application_moves_data))
+    return {};
+  auto owned = known->range;
+  const auto& machine = slot_of(running.front()).divider;
+  for (auto others : {hash_range{0, owned.first - 1}, hash_range{owned.last + 1, key_hash_max}}) {
+    auto all = others.is_valid() ? keys_of(*this, machine, partition, others) : std::nullopt;
+    if (!all || all->data.empty())
+      continue;
+    if (auto none = keys_of(*this, machine, partition, {others.last, others.last});
+        none && all->data.size() > none->data.size())
+      return "partition " + to_string(partition) + " owns the key hashes " + to_string(owned)
+             + ", but has data of keys in " + to_string(others)
+             + ". An entry may change only the data of its own key. Keys with the same text before "
+               "the last '/' count as one";
   }
   return {};
 }
 
 void cluster::check_replicas() {
   require(!up().empty(), "a node runs");
-  for (auto waited = 0ms; !difference().empty() && waited < 1min; waited += pause)
+  auto wrong = difference();
+  for (auto waited = 0ms; !wrong.empty() && waited < 1min; waited += pause) {
     scheduler.run_for(pause);
-  if (auto wrong = difference(); !wrong.empty())
+    wrong = difference();
+  }
+  if (!wrong.empty())
     throw cluster_failure{wrong};
   scheduler.settle(); // lets the state machines finish
 }

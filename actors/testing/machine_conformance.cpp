@@ -1,6 +1,8 @@
 #include "kommander/testing/machine_conformance.hpp"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -13,6 +15,9 @@ namespace {
 using fixture = machine_conformance_fixture;
 using answers = std::vector<std::string>;
 
+/// Answers and refusals by index, without empty answers.
+using results = std::map<log_index, entry_result>;
+
 constexpr partition_id first{1};
 constexpr partition_id second{2};
 
@@ -24,6 +29,17 @@ struct broken_rule : std::runtime_error {
 void expect(bool condition, const std::string& what) {
   if (!condition)
     throw broken_rule{what};
+}
+
+void add_results(results& to, const std::vector<entry_result>& more) {
+  for (const auto& each : more)
+    if (each.refused || !each.answer.empty())
+      to.insert_or_assign(each.index, each);
+}
+
+/// Returns the results of the entries after `after`, up to `last`.
+results results_in(const results& all, log_index after, log_index last) {
+  return {all.upper_bound(std::min(after, last)), all.upper_bound(last)};
 }
 
 /// The state machine of one node, as its partition actors see it.
@@ -50,33 +66,45 @@ public:
     begin();
   }
 
-  log_index open(partition_id partition) {
-    return machine_.full ? ask<durable_state>(machine_.full, get_durable_index{partition}).index : log_index{};
+  durable_state open(partition_id partition) {
+    return machine_.full ? ask<durable_state>(machine_.full, get_durable_index{partition}) : durable_state{};
   }
 
-  /// Delivers the entries [from, to], `batch` at a time.
-  void apply(std::uint64_t from, std::uint64_t to, std::uint64_t batch = 7, partition_id partition = first) {
+  [[nodiscard]] entry entry_at(std::uint64_t number) const {
+    auto made = with_.make_entry(number);
+    expect(!machine_.divisible || made.key_hash <= key_hash_max,
+           "entry " + std::to_string(number) + " has no key: set key_hash = route_key(key) in fixture.make_entry");
+    made.index = log_index{number};
+    made.term = raft_term{1};
+    made.time = {number << hlc_timestamp::counter_bits, 1};
+    made.steady_time = std::chrono::milliseconds{number};
+    return made;
+  }
+
+  /// Delivers the entries [from, to], `batch` at a time, and returns their results.
+  results apply(std::uint64_t from, std::uint64_t to, std::uint64_t batch = 7, log_index results_kept = {}) {
+    results given;
     for (auto next = from; next <= to;) {
-      apply_entries message{partition, {}, false};
-      for (auto end = std::min(next + batch, to + 1); next < end; ++next) {
-        auto made = with_.make_entry(next);
-        made.index = log_index{next};
-        made.term = raft_term{1};
-        made.time = {next << hlc_timestamp::counter_bits, 1};
-        message.entries.push_back(std::move(made));
-      }
+      apply_entries message{first, {}, false, results_kept};
+      auto before = log_index{next - 1};
+      for (auto end = std::min(next + batch, to + 1); next < end; ++next)
+        message.entries.push_back(entry_at(next));
       auto reply = ask<applied>(machine_.plain, std::move(message));
       expect(!reply.stop, "an entry has thrown an exception");
       expect(reply.durable_index < log_index{next}, "durable_index is above the last entry");
       expect(reply.durable_index >= durable_ || !reply.durable_index, "durable_index has decreased");
+      for (const auto& each : reply.results)
+        expect(each.index > before && each.index < log_index{next}, "a result names an entry of another message");
       durable_ = std::max(durable_, reply.durable_index);
+      add_results(given, reply.results);
     }
+    return given;
   }
 
   answers state(partition_id partition = first) {
     answers result;
     for (const auto& question : with_.questions)
-      result.emplace_back(ask<machine_answer>(machine_.queries, machine_query{partition, question}).payload.view());
+      result.emplace_back(ask<machine_answer>(machine_.plain, machine_query{partition, question}).payload.view());
     return result;
   }
 
@@ -93,7 +121,6 @@ private:
   void begin() {
     machine_ = with_.start(*with_.system, number_);
     expect(static_cast<bool>(machine_), "fixture.start has returned no state machine");
-    expect(static_cast<bool>(machine_.queries), "the state machine has no query_handler, which the cases need");
   }
 
   void end() {
@@ -155,6 +182,20 @@ void move_keys(subject& node, const moving_state& what, std::size_t part_bytes, 
   caf::anon_send(node.machine().full, end_export{what.source, 2});
 }
 
+/// `given`: results of all entries. `needless`: last entry of which the log has the result, or needs none.
+void expect_stored(const durable_state& stored, const results& given, log_index needless) {
+  if (stored.index <= needless)
+    return;
+  expect(stored.results.has_value(), "durable_state::results is unset: store the results with the data, or return "
+                                     "stored_results{} if the state machine never answers or refuses");
+  expect(stored.results->after <= needless, "the stored results begin after entry " + to_string(stored.results->after)
+                                              + ", but the log needs those after " + to_string(needless));
+  results found;
+  add_results(found, stored.results->results);
+  expect(results_in(found, needless, stored.index) == results_in(given, needless, stored.index),
+         "durable_state::results differs from the results that the entries have got");
+}
+
 // -- cases ------------------------------------------------------------------------------------------------------------
 
 void equal_entries_give_equal_states(const fixture& with) {
@@ -162,21 +203,26 @@ void equal_entries_give_equal_states(const fixture& with) {
   subject other{with, 2};
   one.open(first);
   other.open(first);
-  one.apply(1, with.entries, 1);
+  auto given = one.apply(1, with.entries, 1);
   expect(one.state() != other.state(), "the entries change no answer: add fixture.questions that show their effect");
-  other.apply(1, with.entries, with.entries);
+  expect(other.apply(1, with.entries, with.entries) == given, "two nodes give different results to the same entries");
   expect(one.state() == other.state(), "two nodes with the same entries give different answers");
 }
 
 void a_restart_continues(const fixture& with) {
   subject one{with, 1};
   one.open(first);
-  one.apply(1, with.entries);
+  auto kept = with.entries / 4;
+  auto given = one.apply(1, kept);
+  given.merge(one.apply(kept + 1, with.entries, 7, log_index{kept}));
   auto before = one.state();
   one.restart();
   auto stored = one.open(first);
-  expect(stored <= log_index{with.entries}, "the durable index is above the last entry");
-  one.apply(stored.value() + 1, with.entries);
+  expect(stored.index <= log_index{with.entries}, "the durable index is above the last entry");
+  expect_stored(stored, given, log_index{kept});
+  expect(one.apply(stored.index.value() + 1, with.entries) == results_in(given, stored.index, log_index{with.entries}),
+         "entries that a restart delivers again get other results: a state machine that skips the entries that it has "
+         "stored must be a full_state_machine");
   expect(one.state() == before, "after a restart and the missing entries, the answers differ");
 }
 
@@ -192,13 +238,16 @@ void a_snapshot_copies_the_state(const fixture& with) {
     other.open(first);
     one.apply(1, half);
     auto then = one.state();
-    copy_state(one, other, log_index{half}, part_bytes, [&] { one.apply(half + 1, with.entries); });
+    results given;
+    copy_state(one, other, log_index{half}, part_bytes, [&] { given = one.apply(half + 1, with.entries); });
     expect(other.state() == then, "the copy has other data than the original when its export began");
     other.restart();
-    expect(other.open(first) >= log_index{half}, "an imported state has not survived a restart");
+    expect(other.open(first).index >= log_index{half}, "an imported state has not survived a restart");
     expect(other.state() == then, "an imported state has changed after a restart");
-    other.apply(half + 1, with.entries);
+    expect(other.apply(half + 1, with.entries) == given, "the copy gives other results than the original");
     expect(other.state() == one.state(), "the copy and the original differ after the same further entries");
+    other.restart();
+    expect_stored(other.open(first), given, log_index{half});
   }
 }
 
@@ -269,18 +318,47 @@ void only_the_keys_of_a_range_move(const fixture& with) {
   expect(one.state() == empty, "after the keys have moved in two halves, the source still has data");
 }
 
+/// Two partitions share the keys of the entries, as after a split. An export without keys may have a header.
+void entries_change_only_their_keys(const fixture& with) {
+  subject one{with, 1};
+  if (!one.machine().divisible)
+    return;
+  one.open(first);
+  one.open(second);
+  std::set<std::uint32_t> hashes;
+  for (std::uint64_t number = 1; number <= with.entries; ++number)
+    hashes.insert(one.entry_at(number).key_hash);
+  auto boundary = std::max(*std::next(hashes.begin(), std::ssize(hashes) / 2), 1U);
+  auto size_of = [&](partition_id partition, hash_range keys) {
+    export_range request{{{}, partition, {}, true, keys, false}, 2, {}, std::size_t{1} << 20};
+    auto part = one.ask<state_chunk>(one.machine().divisible, request);
+    caf::anon_send(one.machine().full, end_export{partition, 2});
+    return part.data.size();
+  };
+  auto foreign_sizes = [&] {
+    return std::pair{size_of(first, {boundary, key_hash_max}), size_of(second, {0, boundary - 1})};
+  };
+  auto without_keys = foreign_sizes();
+  for (std::uint64_t number = 1; number <= with.entries; ++number) {
+    auto next = one.entry_at(number);
+    one.ask<applied>(one.machine().plain, apply_entries{next.key_hash < boundary ? first : second, {next}});
+  }
+  expect(foreign_sizes() == without_keys,
+         "an entry changes the data of another key than its own, so a split loses them");
+}
+
 void a_dropped_partition_leaves_no_data(const fixture& with) {
   subject one{with, 1};
-  if (!one.machine().drops)
+  if (!one.machine().full)
     return;
   one.open(first);
   auto empty = one.state();
   one.apply(1, with.entries);
-  caf::anon_send(one.machine().drops, drop_partition{first});
-  expect(!one.open(first), "the durable index is not 0 after the partition was dropped");
+  caf::anon_send(one.machine().full, drop_partition{first});
+  expect(!one.open(first).index, "the durable index is not 0 after the partition was dropped");
   expect(one.state() == empty, "the machine keeps data of a dropped partition");
   one.restart();
-  expect(!one.open(first), "data of a dropped partition are back after a restart");
+  expect(!one.open(first).index, "data of a dropped partition are back after a restart");
 }
 
 machine_conformance_case make_case(std::string name, void (*run)(const fixture&)) {
@@ -308,6 +386,7 @@ std::vector<machine_conformance_case> machine_conformance_cases() {
     make_case("a dropped partition leaves no data", a_dropped_partition_leaves_no_data),
     make_case("keys move to another partition and back", keys_move),
     make_case("only the keys of a range move", only_the_keys_of_a_range_move),
+    make_case("an entry changes only the data of its own key", entries_change_only_their_keys),
   };
 }
 

@@ -1,5 +1,6 @@
 // Backups of a running cluster, their check, and the first log of a new cluster: see examples/server/handbook/backup.md.
 #include "commands.hpp"
+#include "comparison.hpp"
 #include "folder_owner.hpp"
 #include "output.hpp"
 #include "web.hpp"
@@ -105,6 +106,7 @@ private:
     show("states", copies_.size());
     std::string reasons;
     auto roster = cluster_.members().roster;
+    std::ranges::stable_sort(roster.members, {}, &member_info::read_only); // a read-only member may be far behind
     for (const auto& member : roster.members) {
       if (partition != nullptr && !partition->placement.hosts(member.id))
         continue;
@@ -290,25 +292,40 @@ struct comparison {
   bool is_done = true;
 };
 
+comparison describe(partition_id id, const state_verdict& verdict, const std::string& missing) {
+  auto name = "partition " + to_string(id);
+  if (verdict.found == likeness::same)
+    return {name + ": the same state on " + listed(verdict.groups.front()) + missing, false};
+  std::string groups;
+  for (const auto& names : verdict.groups)
+    groups += (groups.empty() ? "" : " | ") + listed(names);
+  if (verdict.found == likeness::unknown)
+    return {name + ": cannot tell. The exports have different bytes (" + groups
+              + "), perhaps only in their order, and the state machine sets no state_chunk::digest" + missing,
+            false, false};
+  std::string remedy;
+  for (const auto& node : verdict.minority())
+    remedy += (remedy.empty() ? ". Remedy: " : "; ") + ("kommanderctl reseed " + node + " " + to_string(id));
+  if (remedy.empty())
+    remedy = ". No state has a majority: transfer the leadership to the right replica, and reseed the others";
+  return {name + ": the replicas DIFFER (" + groups + ")" + missing + remedy, true};
+}
+
 std::optional<comparison> compare(partition_id id, const std::vector<replica_digest>& all) {
-  std::map<std::string, std::vector<std::string>> nodes; // by index and digest
+  std::vector<state_digests> digests;
   std::string missing;
-  for (const auto& [node, answer] : all)
-    if (answer.ok())
-      nodes[answer.content].push_back(node);
+  for (const auto& [node, answer] : all) {
+    auto told = nlohmann::json::parse(answer.content, nullptr, false);
+    if (answer.ok() && told.is_object())
+      digests.push_back({node, told.value("library", ""), told.value("bytes", ""), told.value("records", "0")});
     else if (answer.status == 409 && answer.reason.find("passed") != std::string::npos)
       return std::nullopt; // the replica was ahead of the wanted entry
     else
-      missing += "; " + node + " was not compared: " + answer.reason;
-  auto name = "partition " + to_string(id);
-  if (nodes.empty())
-    return comparison{name + " was not compared" + missing, false, false};
-  if (nodes.size() == 1)
-    return comparison{name + ": the same state on " + listed(nodes.begin()->second) + missing, false};
-  auto text = name + ": the replicas DIFFER";
-  for (const auto& [content, names] : nodes)
-    text += "; " + listed(names) + ": " + content.substr(0, content.find_last_not_of('\n') + 1);
-  return comparison{text + missing, true};
+      missing += "; " + node + " was not compared: " + (answer.ok() ? "its answer is incomplete" : answer.reason);
+  }
+  if (digests.empty())
+    return comparison{"partition " + to_string(id) + " was not compared" + missing, false, false};
+  return describe(id, judge(digests), missing);
 }
 
 comparison compare_replicas(session& cluster, const options& line, partition_id id,
@@ -359,11 +376,11 @@ void compare_cluster(const options& line) {
     out.write_json({{"replicas_differ", differs}, {"partitions", value::array(lines)}});
   if (differs)
     throw ending{exit_status::refused, "a state machine is not deterministic, or its data are damaged. Correct it, "
-                                       "then start each node that differs from the majority with empty folders"};
+                                       "then reseed each replica that differs from the majority"};
   if (!is_complete)
     throw ending{exit_status::outcome_unknown,
                  "not all partitions were compared. A comparison needs a leader, and a state machine that exports its "
-                 "state; in kommander-server, only that of --kv-path does"};
+                 "state with a digest; in kommander-server, only that of --kv-path does"};
 }
 
 } // namespace

@@ -23,6 +23,7 @@ void drain(const options& line);
 void maintain(const options& line);
 void prefer(const options& line);
 void transfer(const options& line);
+void reseed_replica(const options& line);
 void remove_node(const options& line);
 
 // The partition map: change.cpp

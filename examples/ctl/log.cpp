@@ -2,6 +2,7 @@
 #include "commands.hpp"
 #include "output.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <iterator>
 
@@ -16,11 +17,28 @@ std::string content_of(const std::string& text) {
   return text == "-" ? std::string{std::istreambuf_iterator<char>{std::cin}, {}} : text;
 }
 
+/// Returns the request with the partition and the key of the command line.
+template <class Request>
+Request addressed(const options& line, Request request) {
+  if (!line.partition && line.key.empty())
+    throw ending{exit_status::wrong_usage, "The partition auto needs a key. Add --key, or name a partition"};
+  if (line.partition)
+    request.partition = partition_id{*line.partition};
+  if (!line.key.empty())
+    request.key = line.key;
+  request.timeout = line.timeout;
+  return request;
+}
+
+std::string destination_of(const options& line) {
+  return line.partition ? "partition " + std::to_string(*line.partition) : "the partition of \"" + line.key + "\"";
+}
+
 /// Sends a proposal or a decision, and prints its result. `done` begins the text for a person.
 template <class Request>
 void send_to_log(const options& line, const std::string& what, const std::string& done, Request request) {
+  request = addressed(line, std::move(request));
   session cluster{line.where};
-  request.timeout = line.timeout;
   auto asked =
     std::async(std::launch::async, [&] { return cluster.ask(cluster.any_node(), request, line.timeout + patience); });
   progress news;
@@ -31,16 +49,21 @@ void send_to_log(const options& line, const std::string& what, const std::string
   news.end();
   if (!answer)
     check(what, answer.error());
+  if (answer->code == status::refused && !std::ranges::all_of(answer->results, &payload_result::refused))
+    throw ending{exit_status::outcome_unknown, what + " was applied in part: " + answer->reason};
   check(what, {answer->code, answer->reason});
   screen out;
-  if (line.json)
-    return out.write_json({{"partition", request.partition.value()},
-                           {"index", answer->index.value()},
-                           {"ticket", to_string(answer->ticket)},
-                           {"reason", answer->reason}});
-  out.write(done + " at index " + to_string(answer->index) + " of partition " + to_string(request.partition)
-            + ", with the ticket " + to_string(answer->ticket) + "."
-            + (answer->reason.empty() ? "" : " " + answer->reason));
+  if (line.json) {
+    members content{
+      {"index", answer->index.value()}, {"ticket", to_string(answer->ticket)}, {"answer", answer->answer.view()}};
+    if (line.partition)
+      content.emplace(content.begin(), "partition", *line.partition);
+    return out.write_json(content);
+  }
+  out.write(done + " at index " + to_string(answer->index) + " of " + destination_of(line) + ", with the ticket "
+            + to_string(answer->ticket) + ".");
+  if (!answer->answer.empty())
+    std::cout << answer->answer.view() << std::endl;
 }
 
 template <class Decision>
@@ -49,18 +72,15 @@ void decide(const options& line, const std::string& name, const std::string& don
   if (!ticket)
     throw ending{exit_status::wrong_usage,
                  "\"" + line.text + "\" is not a ticket. A ticket looks like 1700000000000.0@1"};
-  send_to_log(line, name + " of proposal " + line.text, done, Decision{partition_id{*line.partition}, *ticket});
+  send_to_log(line, name + " of proposal " + line.text, done, Decision{.ticket = *ticket});
 }
 
 } // namespace
 
 void propose_entry(const options& line) {
-  propose request{partition_id{*line.partition}, line.type, bytes{content_of(line.text)}};
-  request.auto_commit = !line.manual;
-  if (!line.key.empty())
-    request.key_hash = route_key(line.key);
-  send_to_log(line, "proposal to partition " + std::to_string(*line.partition),
-              line.manual ? "Stored without a decision" : "Committed", std::move(request));
+  propose request{.type = line.type, .payloads = bytes{content_of(line.text)}, .auto_commit = !line.manual};
+  send_to_log(line, "proposal to " + destination_of(line), line.manual ? "Stored without a decision" : "Committed",
+              std::move(request));
 }
 
 void commit_entry(const options& line) {
@@ -72,11 +92,10 @@ void roll_back_entry(const options& line) {
 }
 
 void ask_machine(const options& line) {
+  auto request = addressed(line, query{.payload = bytes{content_of(line.text)}, .policy = line.policy});
   session cluster{line.where};
-  query request{partition_id{*line.partition}, bytes{content_of(line.text)}, line.policy};
-  request.timeout = line.timeout;
   auto answer = cluster.read(request, line.timeout + patience);
-  check("query of partition " + std::to_string(*line.partition), {answer.code, answer.reason});
+  check("query of " + destination_of(line), {answer.code, answer.reason});
   screen out;
   if (line.json)
     return out.write_json({{"answer", answer.answer.view()}, {"index", answer.index.value()}});

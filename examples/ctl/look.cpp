@@ -25,6 +25,12 @@ value address_of(const endpoint& x) {
   return x.port == 0 ? value{""} : value{to_string(x)};
 }
 
+/// Returns the column for versions of the state machine. The text shows it only if a member has a version above 1.
+column version_column(const survey& seen) {
+  auto is_first = [](const auto& node) { return node.member.machine_version == 1; };
+  return {std::ranges::all_of(seen.nodes, is_first) ? "" : "VERSION", "machine_version", true};
+}
+
 table members_table(const survey& seen) {
   table result{{{"MEMBER", "name"},
                 {"STATE", "state"},
@@ -35,6 +41,7 @@ table members_table(const survey& seen) {
                 {"CLIENT PORT", "client"},
                 {"", "address"},
                 {"", "id"},
+                version_column(seen),
                 {"MAINTENANCE", "maintenance"}},
                {}};
   auto has_zones = std::ranges::any_of(seen.nodes, [](const auto& node) { return !node.member.zone.empty(); });
@@ -48,7 +55,7 @@ table members_table(const survey& seen) {
     result.rows.push_back({seen.name_of(id), shown(node.state), to_string(node.member.role),
                            static_cast<std::uint64_t>(leads), node.status.partitions.size(), node.member.zone,
                            address_of(node.member.client), address_of(node.member.address), id.value(),
-                           node.member.maintenance});
+                           std::uint64_t{node.member.machine_version}, node.member.maintenance});
   }
   return result;
 }
@@ -86,6 +93,13 @@ std::uint64_t last_entry_of(const partition_view& x) {
   return last;
 }
 
+std::uint64_t version_of(const partition_view& x) {
+  std::uint32_t version = 0;
+  for (const auto& replica : x.replicas)
+    version = std::max(version, replica.status->machine_version);
+  return version;
+}
+
 table partitions_table(const survey& seen, const std::vector<const partition_view*>& partitions) {
   table result{{{"PARTITION", "partition", true},
                 {"STATE", "state"},
@@ -93,6 +107,7 @@ table partitions_table(const survey& seen, const std::vector<const partition_vie
                 {"VOTERS", "voters"},
                 {"LAST ENTRY", "last_entry", true},
                 {"LAG", "lag", true},
+                version_column(seen),
                 {"KEYS", "keys"}},
                {}};
   for (const auto* x : partitions) {
@@ -102,7 +117,8 @@ table partitions_table(const survey& seen, const std::vector<const partition_vie
       keys = value::array({x->info->range.first, x->info->range.last})
                .shown_as(std::to_string(x->info->range.first) + "-" + std::to_string(x->info->range.last));
     result.rows.push_back({x->partition.value(), condition_of(*x), x->leader ? seen.name_of(x->leader) : "",
-                           value::array({voters.begin(), voters.end()}), last_entry_of(*x), lag_of(*x), keys});
+                           value::array({voters.begin(), voters.end()}), last_entry_of(*x), lag_of(*x), version_of(*x),
+                           keys});
   }
   return result;
 }
@@ -169,6 +185,7 @@ void show_status(const options& line) {
   if (line.json)
     return out.write_json({{"cluster", seen.cluster_id},
                            {"format", std::uint64_t{seen.map.format}},
+                           {"machine_version", std::uint64_t{seen.map.machine_version}},
                            {"members", members_table(seen).json()},
                            {"partitions", partitions_table(seen, partitions).json()},
                            {"operations", operations.json()},
@@ -178,6 +195,8 @@ void show_status(const options& line) {
   out.heading("Members");
   out.write(members_table(seen));
   out.write("All members read format " + std::to_string(seen.map.format) + " of messages and logs.");
+  if (!version_column(seen).title.empty())
+    out.write("The cluster uses version " + std::to_string(seen.map.machine_version) + " of the state machine.");
   std::erase_if(partitions, [](const partition_view* x) { return condition_of(*x).colour() == tone::good; });
   auto hidden = partitions.size() - std::min(partitions.size(), troubled_max);
   partitions.resize(partitions.size() - hidden);
@@ -225,7 +244,8 @@ table replicas_table(const survey& seen, const partition_view& x) {
     std::uint64_t lag = 0;
     for (const auto& peer : leading != nullptr ? leading->peers : std::vector<peer_status>{})
       lag = peer.peer == node ? peer.lag : lag;
-    auto trouble = !status->failure.empty()       ? status->failure
+    auto trouble = status->reseeding              ? "reseed"
+                   : !status->failure.empty()     ? status->failure
                    : status->load.disk_stalled    ? "slow disk"
                    : status->load.machine_stalled ? "hanging state machine"
                    : status->snapshot_required    ? "needs a snapshot"

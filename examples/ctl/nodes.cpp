@@ -126,6 +126,28 @@ void transfer(const options& line) {
   out.write(cluster.name_of(now) + " leads partition " + to_string(partition) + (now == before ? ", as before." : "."));
 }
 
+void reseed_replica(const options& line) {
+  session cluster{line.where};
+  partition_id partition{*line.partition};
+  auto member = cluster.find_member(line.node);
+  auto name = cluster.name_of(member.id);
+  auto what = "reseed of partition " + to_string(partition) + " on " + name;
+  auto node = cluster.node(member.id);
+  if (!node)
+    throw ending{exit_status::refused, what + ": " + node.error().message + ". Start the node first"};
+  confirm(line,
+          "The leader's state replaces the state of partition " + to_string(partition) + " on " + name + ". Continue?");
+  progress news;
+  news.show(what + ": waiting for the leader's state");
+  auto answer = cluster.ask(*node, reseed{partition, line.timeout}, line.timeout + patience);
+  news.end();
+  check(what, answer ? failure{answer->code, answer->reason} : answer.error());
+  screen out;
+  if (line.json)
+    return out.write_json({{"node", name}, {"partition", partition.value()}});
+  out.write(name + " has the leader's state of partition " + to_string(partition) + ".");
+}
+
 void drain(const options& line) {
   session cluster{line.where};
   auto member = cluster.find_member(line.node);
@@ -185,7 +207,8 @@ void maintain(const options& line) {
   if (line.json)
     return out.write_json({{"node", name}, {"maintenance", line.on}, {"can_stop", line.on && danger.empty()}});
   if (!line.on)
-    return out.write(name + " is no longer in maintenance. It gets leaders again when the cluster balances them.");
+    return out.write(name + " is no longer in maintenance."
+                     + (member.read_only ? "" : " It gets leaders again when the cluster balances them."));
   out.write(name + " is in maintenance and leads no partition.");
   if (!danger.empty())
     return out.write(danger, tone::bad, "! ");

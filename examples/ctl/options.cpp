@@ -5,6 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <charconv>
 #include <iostream>
 
 #include <unistd.h>
@@ -157,6 +158,22 @@ private:
     command.add_option("PARTITION", out_.partition, "Number of the partition")->required();
   }
 
+  /// Declares where a request for a state machine goes.
+  void add_destination(CLI::App& command) {
+    auto take = [this](const std::string& text) {
+      std::uint64_t number = 0;
+      auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+      if (error == std::errc{} && end == text.data() + text.size())
+        out_.partition = number;
+      else if (text != "auto")
+        throw CLI::ValidationError{"PARTITION", "\"" + text + "\" is neither a number nor auto"};
+    };
+    command.add_option_function<std::string>("PARTITION", take, "Number of the partition. auto: the owner of --key")
+      ->required();
+    command.add_option("--key", out_.key, "Key of the request. A partition refuses keys that it does not own")
+      ->option_text("KEY");
+  }
+
   void add_moves_data(CLI::App& command) {
     command.add_flag("--application-moves-data", out_.application_moves_data,
                      "Only the owner of the keys changes. The application moves their data");
@@ -213,6 +230,9 @@ private:
     auto& transfer_command = add(moving, "transfer", "Transfer the leader of a partition", transfer);
     add_partition(transfer_command);
     transfer_command.add_option("NODE", out_.node, "New leader (default: the most complete replica)");
+    auto& reseeding = add(moving, "reseed", "Replace the state of one replica by the leader's state", reseed_replica);
+    reseeding.add_option("NODE", out_.node, "Name or number of the member with the wrong state")->required();
+    add_partition(reseeding);
     add(moving, "remove-member", "Let a running node leave, or remove a dead one", remove_node)
       .add_option("NODE", out_.node, "Name or number of the member")
       ->required();
@@ -251,22 +271,20 @@ private:
 
   void declare_log() {
     auto& proposal = add(logging, "propose", "Append an entry to the log of a partition", propose_entry);
-    add_partition(proposal);
+    add_destination(proposal);
     proposal.add_option("TYPE", out_.type, "Type that the application gives to the entry")->required();
     proposal.add_option("PAYLOAD", out_.text, "Content of the entry. -: standard input")->required();
-    proposal.add_option("--key", out_.key, "Key that the entry writes: refused if the partition does not own it")
-      ->option_text("KEY");
     proposal.add_flag("--manual", out_.manual, "The entry waits for commit or rollback");
     auto add_decision = [this](const char* name, const char* text, void (*run)(const options&)) {
       auto& decision = add(logging, name, text, run);
-      add_partition(decision);
+      add_destination(decision);
       decision.add_option("TICKET", out_.text, "Ticket of the proposal, from propose or an error text")->required();
     };
     add_decision("commit", "Commit a manual proposal", commit_entry);
     add_decision("rollback", "Roll a manual proposal back, or skip an entry that stops all state machines",
                  roll_back_entry);
     auto& question = add(logging, "query", "Ask the state machine of a partition", ask_machine);
-    add_partition(question);
+    add_destination(question);
     question.add_option("TEXT", out_.text, "Question in the format of the application. -: standard input")->required();
     const std::map<std::string, read_policy> policies{
       {"leader", read_policy::leader}, {"follower", read_policy::follower}, {"local", read_policy::local}};

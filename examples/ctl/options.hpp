@@ -31,7 +31,7 @@ struct options {
   bool clears = false;      ///< Prefer: true if the preference ends.
   std::string type;         ///< Type of a proposal.
   std::string text;         ///< Payload of a proposal or a query, or ticket of a decision.
-  std::string key;          ///< Key that a proposal writes. Empty: not told.
+  std::string key;          ///< Key of a proposal, a decision or a query. Empty: none.
   bool manual = false;      ///< True if a proposal waits for a decision.
   kommander::read_policy policy = kommander::read_policy::leader;
   std::uint32_t boundary = kommander::any_key;

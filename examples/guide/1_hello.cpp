@@ -10,18 +10,17 @@ using namespace kommander;
 
 namespace {
 
-constexpr partition_id greetings{1};
-
 struct app_config : caf::actor_system_config {
   app_config() {
     setup(*this);
   }
 };
 
-/// Keeps the sentences by their type.
+/// Keeps the sentences by their type, which is also their key.
 struct journal : keyed_map {
-  void apply(const entry& next) override {
+  bytes apply(const entry& next) override {
     values[next.type] += "  " + std::string{next.payload.view()} + "\n";
+    return {};
   }
 };
 
@@ -49,11 +48,11 @@ int main() {
   }
   const std::vector<std::string> sentences{"Hello,", "replicated", "world!"};
   for (std::size_t i = 0; i < sentences.size(); ++i) // each node takes one, and passes it on to the leader
-    if (auto said = call(nodes[i], propose{greetings, "said", sentences[i]}); !said)
+    if (auto said = call(nodes[i], propose{.type = "said", .payloads = sentences[i], .key = "said"}); !said)
       std::cerr << said.error().message << '\n';
   for (const auto& node : nodes) {
     auto name = call(node, get_status{});
-    auto has = call(node, query{greetings, bytes{"said"}, read_policy::follower});
+    auto has = call(node, query{.payload = bytes{"said"}, .policy = read_policy::follower, .key = "said"});
     if (name && has)
       std::cout << name->self.name << " has\n" << has->answer.view();
   }

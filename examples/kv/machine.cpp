@@ -8,8 +8,7 @@ using namespace kommander;
 
 namespace {
 
-using machine_actor =
-  cafx::extended<divisible_state_machine::extend_with<query_handler>::extend_with<drop_handler>, void(caf::timespan)>;
+using machine_actor = cafx::extended<divisible_state_machine, void(caf::timespan)>;
 
 /// The records of a partition are in one of two halves, 0 or 1. A snapshot arrives in the other one. One write then
 /// changes which half is in use.
@@ -26,18 +25,32 @@ std::string prefix_of(partition_id id, int half) {
   return key_of(id.value(), static_cast<std::uint8_t>(half));
 }
 
+/// Returns a key with its record as in an export: both sizes, and then both contents.
+std::string pack(std::string_view key, std::string_view record) {
+  return key_of(static_cast<std::uint32_t>(key.size()), static_cast<std::uint32_t>(record.size()), key, record);
+}
+
 /// Passes each exported key with its record to `take`. Returns the incomplete rest.
 template <class F>
-std::string unpack(const bytes& data, F take) {
-  for (byte_reader in{data};;) {
-    auto rest = data.view().substr(data.size() - in.remaining());
-    auto key = in.get_view();
-    auto record = in.get_view();
-    if (!in.ok())
-      return std::string{rest};
-    take(key, record);
+std::string unpack(std::string_view data, F take) {
+  constexpr std::size_t head = 2 * sizeof(std::uint32_t);
+  while (data.size() >= head) {
+    std::size_t key_size = number_in<std::uint32_t>(data);
+    std::size_t record_size = number_in<std::uint32_t>(data.substr(head / 2));
+    if (data.size() < head + key_size + record_size)
+      break;
+    take(data.substr(head, key_size), data.substr(head + key_size, record_size));
+    data.remove_prefix(head + key_size + record_size);
   }
+  return std::string{data};
 }
+
+/// Part of the keys that move.
+struct moving_part {
+  duration steady_time{}; ///< Of the source. The deadlines in the records refer to it.
+  bytes packed;
+};
+KOMMANDER_FIELDS(moving_part, steady_time, packed)
 
 class machine {
 public:
@@ -63,17 +76,18 @@ public:
     if (own.now.applied)
       cluster = records{db_, {}}.get<std::uint64_t>(prefix_of(id, 3)).value_or(0);
     else
-      db_.put(prefix_of(id, 3), encode(cluster));
+      db_.put(prefix_of(id, 3), std::string{encode(cluster).view()});
     sync(); // the answer must be true, also if only the node has restarted, and not this actor
-    return {own.now.applied, cluster, size_of(id), db_.folder()};
+    return {own.now.applied, cluster, size_of(id), db_.folder(), data_of(id).results()};
   }
 
   applied apply(const apply_entries& committed) {
     applied result;
     auto data = data_of(committed.partition);
     for (const auto& next : committed.entries)
-      if (auto reason = data.apply(next); !reason.empty())
-        result.failures.push_back({next.index, reason});
+      if (auto found = data.apply(next))
+        result.results.push_back(std::move(*found));
+    data.forget_results(committed.results_kept);
     result.durable_index = write(committed.partition, data, committed.entries.back().index, committed.entries.size());
     if (auto& own = partitions_.at(committed.partition);
         std::exchange(own.measured, result.durable_index) != result.durable_index)
@@ -84,8 +98,8 @@ public:
   machine_answer answer_to(const machine_query& asked) {
     auto what = decode<question>(asked.payload);
     if (!what)
-      throw std::invalid_argument{"the payload is no question to this store"};
-    return {bytes{encode(data_of(asked.partition).ask(*what))}};
+      throw std::invalid_argument{"the payload is no question to this store: " + what.error().message};
+    return {encode(data_of(asked.partition).ask(*what, asked.steady_time))};
   }
 
   state_chunk give(const export_state& request) {
@@ -107,7 +121,7 @@ public:
       discard(part.partition);
     records arriving{db_, fresh};
     auto rest =
-      unpack(bytes{own.rest + std::string{part.data.view()}}, [&](auto... record) { arriving.put_encoded(record...); });
+      unpack(own.rest + std::string{part.data.view()}, [&](auto... record) { arriving.put_encoded(record...); });
     if (part.last && !rest.empty())
       return {false, "the snapshot is damaged"};
     arriving.write();
@@ -116,8 +130,9 @@ public:
       return {true, {}};
     }
     partition_data data{db_, fresh};
+    data.forget_results(part.index);
     data.write(part.index);
-    db_.put(prefix_of(part.partition, 2), encode(static_cast<std::uint8_t>(1 - own.half)));
+    db_.put(prefix_of(part.partition, 2), std::string{encode(static_cast<std::uint8_t>(1 - own.half)).view()});
     own = {1 - own.half, data.state(), {}};
     sync();
     discard(part.partition);
@@ -132,8 +147,10 @@ public:
   }
 
   state_chunk give(const export_range& request) {
-    return part({request.what.source, request.session}, request.cursor, request.bytes_max,
-                partition_data::moving(request.what));
+    auto next = part({request.what.source, request.session}, request.cursor, request.bytes_max,
+                     partition_data::moving(request.what));
+    next.data = encode(moving_part{request.steady_time, next.data});
+    return next;
   }
 
   import_result take(const import_range& part) {
@@ -142,7 +159,11 @@ public:
       return {true, {}}; // a restart delivers parts again
     if (part.offset == 0)
       erase(part.what.target, part.what);
-    if (!unpack(part.data, [&](auto key, auto record) { data.take_over(std::string{key}, record); }).empty())
+    auto moved = decode<moving_part>(part.data);
+    auto take_over = [&](auto key, auto record) {
+      data.take_over(std::string{key}, record, part.steady_time - moved->steady_time);
+    };
+    if (!moved || !unpack(moved->packed.view(), take_over).empty())
       return {false, "the moved data are damaged"};
     write(part.what.target, data, part.index, 1);
     return {true, {}};
@@ -207,16 +228,18 @@ private:
       throw std::runtime_error{"the export has ended, because the disk of the store was full"};
     const auto& [prefix, state] = exports_.at(id);
     std::string data, next;
-    byte_writer out{data};
+    std::uint64_t digest = 0;
     auto first = cursor.empty() ? keys.first : std::string{cursor.view()};
     records{db_, prefix, state.get()}.walk(first, keys.second, [&](auto key, auto record) {
-      if (!data.empty() && data.size() + key.size() + record.size() > bytes_max)
+      if (!data.empty() && data.size() + key.size() + record.size() > bytes_max) {
         next = key;
-      else
-        out(key, record);
-      return next.empty();
+        return false;
+      }
+      data += pack(key, record);
+      digest += record_digest(key, record);
+      return true;
     });
-    return {bytes{std::move(data)}, bytes{next}, next.empty()};
+    return {bytes{std::move(data)}, bytes{next}, next.empty(), digest};
   }
 
   database db_;

@@ -10,29 +10,29 @@ namespace kv {
 struct progress {
   kommander::log_index applied; ///< Last applied entry.
   revision last;                ///< Last assigned revision.
-  std::uint64_t remembered = 0; ///< Number of changes and outcomes since the beginning.
-
-  template <class Codec>
-  friend void fields(Codec& codec, progress& x) {
-    codec(x.applied, x.last, x.remembered);
-  }
+  std::uint64_t remembered = 0; ///< Number of changes since the beginning.
 };
+KOMMANDER_FIELDS(progress, applied, last, remembered)
 
 class partition_data {
 public:
-  /// Changes and outcomes that a partition remembers. All replicas must use the same number, so it is not a setting.
+  /// Changes that a partition remembers. All replicas must use the same number, so it is not a setting.
   static constexpr std::uint64_t remembered_max = 10'000;
 
   partition_data(database& db, const std::string& prefix);
 
-  /// Applies an entry, unless it is applied already. Returns the reason if it contains no valid transaction, and
-  /// otherwise an empty text.
-  std::string apply(const kommander::entry& next);
+  /// Applies an entry, unless it is applied already, and stores its result. Unset: the entry has no answer.
+  std::optional<kommander::entry_result> apply(const kommander::entry& next);
 
-  [[nodiscard]] answer ask(const question& asked);
+  /// Returns the results that the log may still need after a restart.
+  [[nodiscard]] kommander::stored_results results();
+  void forget_results(kommander::log_index up_to);
 
-  /// Stores a record that moves here with its key from another partition.
-  void take_over(const std::string& key, std::string_view record);
+  /// `now`: steady time of the partition.
+  [[nodiscard]] answer ask(const question& asked, kommander::duration now);
+
+  /// Stores a record that moves here with its key. `shift`: steady time of this partition, less that of the other one.
+  void take_over(const std::string& key, std::string_view record, kommander::duration shift);
 
   /// Returns the first key and the end of the records that move.
   static std::pair<std::string, std::string> moving(const kommander::moving_state& what);
@@ -49,9 +49,11 @@ private:
   [[nodiscard]] item find(const std::string& key);
   [[nodiscard]] answer list_items(const std::string& bucket, const question& asked);
   [[nodiscard]] answer list_changes(const std::string& bucket, const question& asked);
-  std::map<std::string, item> due_leases(const std::string& bucket, std::uint64_t now);
-  void end_leases(const std::string& bucket);
-  void change(const std::string& bucket, item next);
+  [[nodiscard]] outcome commit(transaction work, const kommander::entry& next);
+  [[nodiscard]] bool is_held(const item& lease);
+  std::map<std::string, item> due_leases(const std::string& bucket, kommander::duration now);
+  void end_leases(const std::string& bucket, kommander::duration now);
+  void change(const std::string& bucket, item next, kommander::duration now);
   void remember(const std::string& key, const item& what);
 
   records all_;

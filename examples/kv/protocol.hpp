@@ -2,7 +2,6 @@
 /// questions with their answers.
 #pragma once
 
-#include <kommander/detail/encoding.hpp>
 #include <kommander/kommander.hpp>
 
 #include <map>
@@ -23,6 +22,7 @@ struct item {
   std::uint64_t lease = 0; ///< Milliseconds from the change to the removal of the key. 0: the key stays.
   bool exists = false;     ///< False: the key does not exist, or is to be removed.
 };
+KOMMANDER_FIELDS(item, key, value, changed, lease, exists)
 
 /// Changes that take effect together, if all expectations hold. The keys of a transaction need the same part before the
 /// last '/': other keys may be in another partition, now or after a split. For example, to rename a key:
@@ -37,7 +37,7 @@ struct transaction {
     return *this;
   }
 
-  /// With a lease, the key is removed after this time by the clock of the log, unless it changes before. A lease never
+  /// With a lease, the key is removed after this steady time of its partition, unless it changes before. A lease never
   /// ends early. The next write in the folder removes the key, or a reader that finds it overdue.
   transaction& put(std::string key, std::string value, std::chrono::milliseconds lease = {}) {
     changes.push_back({std::move(key), std::move(value), {}, static_cast<std::uint64_t>(lease.count()), true});
@@ -59,66 +59,35 @@ struct transaction {
     return hashes.size() == 1 ? std::optional{*hashes.begin()} : std::nullopt;
   }
 };
+KOMMANDER_FIELDS(transaction, expected, changes)
+
+/// Answer to the entry of a transaction. A transaction without expectations gets no answer, which stands for the default.
+struct outcome {
+  bool applied = true; ///< False: an expectation did not hold, and nothing has changed.
+  revision changed;    ///< Revision of the transaction. 0: not known, because it expects nothing.
+};
+KOMMANDER_FIELDS(outcome, applied, changed)
 
 /// Type of the entries that contain a transaction.
 inline constexpr const char* transaction_type = "kv";
 
-enum class topic : std::uint8_t { item, range, changes, outcome };
+enum class topic : std::uint8_t { item, range, changes };
 
 struct question {
   topic what = topic::item;
-  std::string key;                 ///< Key of an item, prefix of a range or of changes, or any key of a transaction.
-  std::string after;               ///< For a range: key before the first item. Empty: begin with the first one.
-  revision since;                  ///< For changes: the last one that is already known.
-  std::uint64_t limit = 1000;      ///< Maximum items.
-  kommander::hlc_timestamp ticket; ///< For an outcome: ticket of the transaction.
-  std::uint64_t now = 0;           ///< Wall clock of the client, in milliseconds since 1970.
+  std::string key;            ///< Key of an item, or prefix of a range or of changes.
+  std::string after = {};     ///< For a range: key before the first item. Empty: begin with the first one.
+  revision since = {};        ///< For changes: the last one that is already known.
+  std::uint64_t limit = 1000; ///< Maximum items.
 };
+KOMMANDER_FIELDS(question, what, key, after, since, limit)
 
 struct answer {
-  std::vector<item> items;   ///< An outcome is one item, which exists if the expectations held.
+  std::vector<item> items;
   revision latest;           ///< For a range or changes: last included change.
-  bool forgotten = false;    ///< True if the store has dropped changes after `since`, or the outcome.
-  bool lease_is_due = false; ///< True if a lease in the folder should have ended by `question::now`.
+  bool forgotten = false;    ///< True if the store has dropped changes after `since`.
+  bool lease_is_due = false; ///< True if the next write in the folder will end a lease.
 };
-
-template <class Codec>
-void fields(Codec& codec, item& x) {
-  codec(x.key, x.value, x.changed, x.lease, x.exists);
-}
-
-template <class Codec>
-void fields(Codec& codec, transaction& x) {
-  codec.list(x.expected);
-  codec.list(x.changes);
-}
-
-template <class Codec>
-void fields(Codec& codec, question& x) {
-  codec.choice(x.what, topic::outcome);
-  codec(x.key, x.after, x.since, x.limit, x.ticket, x.now);
-}
-
-template <class Codec>
-void fields(Codec& codec, answer& x) {
-  codec.list(x.items);
-  codec(x.latest, x.forgotten, x.lease_is_due);
-}
-
-template <class T>
-std::string encode(const T& value) {
-  std::string result;
-  kommander::byte_writer{result}(value);
-  return result;
-}
-
-/// Unset if the bytes are no `T`. Check this: any client may propose any bytes.
-template <class T>
-std::optional<T> decode(kommander::bytes from) {
-  kommander::byte_reader in{std::move(from)};
-  T value;
-  in(value);
-  return in.complete() ? std::optional{std::move(value)} : std::nullopt;
-}
+KOMMANDER_FIELDS(answer, items, latest, forgotten, lease_is_due)
 
 } // namespace kv

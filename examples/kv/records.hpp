@@ -27,6 +27,15 @@ std::string key_of(const Parts&... parts) {
   return result;
 }
 
+/// Returns the number at the beginning of such a key.
+template <class Number>
+Number number_in(std::string_view key) {
+  Number result = 0;
+  for (auto next : key.substr(0, sizeof result))
+    result = result << 8 | static_cast<unsigned char>(next);
+  return result;
+}
+
 /// The records with keys that begin with `prefix`. All functions take and return keys without it. Changes take effect
 /// together, with `write`; reads include them before.
 class records {
@@ -52,13 +61,15 @@ public:
   /// Returns the decoded record, or throws if it is damaged.
   template <class T>
   static T read(std::string_view record) {
-    auto value = decode<T>(kommander::bytes::copy(record));
-    return value ? *std::move(value) : throw std::runtime_error{"the database has a damaged record"};
+    auto value = kommander::decode<T>(record);
+    if (!value)
+      throw std::runtime_error{"the database has a damaged record: " + value.error().message};
+    return std::move(value).value();
   }
 
   template <class T>
   void put(const std::string& key, const T& value) {
-    put_encoded(key, encode(value));
+    put_encoded(key, kommander::encode(value).view());
   }
 
   void put_encoded(std::string_view key, std::string_view record) {

@@ -12,17 +12,17 @@ store::store(const client_actor& client)
 
 store::store(const raft_actor& node) {
   way_.write = [node](const client_write& x) -> result<client_write_result> {
-    auto written = call(node, propose{.type = x.type, .payloads = x.payloads, .key_hash = route_key(x.key)});
+    auto written = call(node, propose{.type = x.type, .payloads = x.payloads, .key = x.key});
     return written ? result{client_write_result{{}, *written, 1}} : written.error();
   };
   way_.ask = [node](const client_query& x) -> result<client_query_result> {
-    auto found = call(node, query{.payload = x.payload, .policy = x.policy, .key_hash = route_key(x.key)});
+    auto found = call(node, query{.payload = x.payload, .policy = x.policy, .key = x.key});
     return found ? result{client_query_result{{}, *found}} : found.error();
   };
 }
 
 result<item> store::get(const std::string& key) const {
-  auto found = ask({topic::item, key, {}, {}, 1, {}}, replicas);
+  auto found = ask({topic::item, key}, replicas);
   return found ? result{found->items.at(0)} : found.error();
 }
 
@@ -32,22 +32,14 @@ result<outcome> store::commit(const transaction& work) const {
   if (std::ranges::any_of(work.changes, [](const item& each) { return each.lease > INT64_MAX; }))
     return invalid_argument("a lease must not be negative; use 0 for a key that stays");
   auto key = work.expected.empty() ? work.changes.front().key : work.expected.begin()->first;
-  auto written = way_.write({key, transaction_type, bytes{encode(work)}});
+  auto written = way_.write({key, transaction_type, encode(work)});
   if (!written)
     return written.error();
-  if (work.expected.empty())
-    return outcome{true, {}};
-  // The log only tells that the entry is committed. Each repetition of a write has the ticket of the first attempt, and
-  // a ticket stays unique when the key moves to another partition.
-  auto found = ask({topic::outcome, key, {}, {}, 1, written->result.ticket}, read_policy::leader);
-  if (!found || found->forgotten)
-    return failure{status::session_expired, "the outcome of the transaction is unknown: "
-                                              + (found ? "the store has forgotten it" : found.error().message)};
-  return outcome{found->items.at(0).exists, found->items.at(0).changed};
+  return work.expected.empty() ? outcome{} : decode<outcome>(written->result.answer);
 }
 
 result<answer> store::changes(const std::string& prefix, revision since, std::uint64_t limit) const {
-  auto found = ask({topic::changes, prefix, {}, since, limit, {}}, replicas);
+  auto found = ask({topic::changes, prefix, {}, since, limit}, replicas);
   if (found && found->forgotten)
     return failure{status::snapshot_required, "the changes of " + prefix + " after " + to_string(since)
                                                 + " are compacted: scan the folder, and continue from there"};
@@ -63,15 +55,14 @@ result<revision> store::watch(const std::string& prefix, revision since, const w
 }
 
 /// Only an entry ends a lease. So if one is due, the client removes the reserved key of the folder, and asks again.
-result<answer> store::ask(question asked, read_policy policy, bool ends_leases) const {
-  if (ends_leases && policy != read_policy::local)
-    asked.now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds{1};
-  auto received = way_.ask({asked.key, bytes{encode(asked)}, policy});
-  auto found = received ? decode<answer>(received->result.answer) : std::nullopt;
-  if (!found)
-    return received ? failure{status::errored, "the node answers in another format"} : received.error();
-  auto is_old = ends_leases && found->lease_is_due && remove(asked.key.substr(0, asked.key.rfind('/')) + "/\xff");
-  return is_old ? ask(asked, policy, false) : *std::move(found);
+result<answer> store::ask(const question& asked, read_policy policy, bool ends_leases) const {
+  auto received = way_.ask({asked.key, encode(asked), policy});
+  if (!received)
+    return received.error();
+  auto found = decode<answer>(received->result.answer);
+  auto is_old = found && found->lease_is_due && ends_leases && policy != read_policy::local
+                && remove(asked.key.substr(0, asked.key.rfind('/')) + "/\xff");
+  return is_old ? ask(asked, policy, false) : found;
 }
 
 } // namespace kv

@@ -13,12 +13,6 @@ namespace kv {
 
 using kommander::result;
 
-/// Result of a transaction that has reached the store.
-struct outcome {
-  bool applied = false; ///< False: an expectation did not hold, and nothing has changed.
-  revision changed;     ///< Revision of the transaction. 0: not known, because it expects nothing.
-};
-
 /// Functions that reach the partitions. Tests may use their own.
 struct connection {
   std::function<result<kommander::client_write_result>(const kommander::client_write&)> write;
@@ -52,14 +46,14 @@ public:
     return commit(transaction{}.expect(key, expected).put(key, value, lease));
   }
 
-  /// Applies all changes or none. `session_expired`: the transaction has reached the store, but its outcome is unknown.
+  /// Applies all changes or none. After an error, `kommander::outcome` tells whether the transaction may have taken effect.
   result<outcome> commit(const transaction& work) const;
 
   /// Returns the items with keys that begin with `prefix`, for example "users/", in order. Repeat the call with the last key
   /// as `after`, until there are no items. A `limit` of 0 counts as 1. A key without '/' is a folder by itself.
   [[nodiscard]] result<answer> scan(const std::string& prefix, const std::string& after = {},
                                     std::uint64_t limit = 1000) const {
-    return ask({topic::range, prefix, after, {}, limit, {}}, replicas);
+    return ask({topic::range, prefix, after, {}, limit}, replicas);
   }
 
   /// Returns the changes after `since` of keys that begin with `prefix`, each once and in order. `since` is the `latest`
@@ -73,7 +67,7 @@ public:
   result<revision> watch(const std::string& prefix, revision since, const watcher& next) const;
 
 private:
-  [[nodiscard]] result<answer> ask(question asked, kommander::read_policy policy, bool ends_leases = true) const;
+  [[nodiscard]] result<answer> ask(const question& asked, kommander::read_policy policy, bool ends_leases = true) const;
 
   connection way_;
 };

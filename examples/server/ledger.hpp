@@ -25,8 +25,7 @@ using digests = std::vector<digest>;
 struct write_again {};
 
 /// Answers the question "digest" about a partition, for example "last 17, entries 12, hash 9a3f". Otherwise an error.
-using ledger_actor = kommander::cafx::extended<kommander::state_machine::extend_with<kommander::query_handler>,
-                                               digests(get_digests), void(write_again)>;
+using ledger_actor = kommander::cafx::extended<kommander::state_machine, digests(get_digests), void(write_again)>;
 
 /// `apply_log`: folder with a file per partition, which has a line "index payload" per applied entry. Each start
 /// creates new files. Empty: no files. No file stays open. While a file cannot be written, its partition waits, and no

@@ -6,7 +6,7 @@
 
 #include <spdlog/sinks/base_sink.h>
 
-#include <kommander/result.hpp>
+#include <kommander/status.hpp>
 
 namespace server {
 

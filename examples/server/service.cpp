@@ -51,7 +51,7 @@ status_listener::behavior_type await_readiness(status_listener::pointer self, ca
       seen.deliver(status_seen{});
       if (!found.is_ready())
         return void(notify("STATUS=Not ready: " + obstacle_in(found)));
-      notify("READY=1\nSTATUS=The node votes, and its replicas have caught up");
+      notify("READY=1\nSTATUS=The node has joined, and its replicas have caught up");
       self->quit();
     };
     ask(self, caf::actor_cast<raft_actor>(caf::actor_cast<caf::strong_actor_ptr>(node)), get_diagnosis{}, judged,

@@ -5,7 +5,7 @@
 
 namespace server {
 
-/// Tells systemd when this node votes and its replicas have caught up, as `/readyz` does.
+/// Tells systemd when this node has joined and its replicas have caught up, as `/readyz` does.
 /// Without systemd, this does nothing.
 void report_readiness(caf::actor_system& system, const kommander::raft_actor& node);
 

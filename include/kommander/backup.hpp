@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "kommander/partition_map.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {

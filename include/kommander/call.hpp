@@ -14,7 +14,6 @@
 #include <utility>
 
 #include "kommander/messages.hpp"
-#include "kommander/result.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander {
@@ -26,6 +25,7 @@ propose_result answer_to(const commit_proposal&);
 propose_result answer_to(const rollback_proposal&);
 propose_result answer_to(const checkpoint&);
 query_result answer_to(const query&);
+worker_result answer_to(const worker_request&);
 pending_tickets answer_to(const get_pending_tickets&);
 read_result answer_to(const read_barrier&);
 leader_result answer_to(const wait_for_leader&);
@@ -33,12 +33,14 @@ leader_result answer_to(const get_leader&);
 leader_result answer_to(const is_leader&);
 operation_result answer_to(const transfer_leadership&);
 operation_result answer_to(const step_down&);
+operation_result answer_to(const reseed&);
 operation_result answer_to(const join&);
 operation_result answer_to(const stop&);
 operation_result answer_to(const retain&);
 operation_result answer_to(const release&);
 node_status answer_to(const get_status&);
 partition_status answer_to(const get_partition_status&);
+hybrid_clock answer_to(const get_clock&);
 node_settings answer_to(const get_settings&);
 diagnosis answer_to(const get_diagnosis&);
 node_metrics answer_to(const get_metrics&);
@@ -59,7 +61,8 @@ failure failure_of(const caf::error& why);
 /// Returns the outcome for the entry of a failed request. Errors of other categories: unknown.
 proposal_outcome outcome(const caf::error& why) noexcept;
 
-/// A batch has failed if none of its entries has succeeded. The outcome is then unknown if that of any entry is.
+/// A batch has failed unless all its entries have succeeded. The outcome is unknown if that of any entry is, and
+/// `not_applied` only if no entry is appended. `call_unchecked` returns the result of each entry.
 failure failure_of(const propose_batch_result& batch);
 
 inline failure failure_of(const partition_status& replica) {
@@ -108,12 +111,48 @@ void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& recei
                   cafx::answer_handler answered, std::chrono::milliseconds limit = {});
 
 /// Sends a request and blocks until `answered` has taken its answer, on another thread. Returns the reason if there is no
-/// answer.
+/// answer; `answered` is then never called. `limit`: as in `call`. `timeout`: that of the request; 0: it has none.
 failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, std::chrono::milliseconds limit,
-                      std::function<void(cafx::message_content&)> answered);
+                      std::chrono::milliseconds timeout, std::function<void(cafx::message_content&)> answered);
 
-/// Returns the limit of a call without one. A node in another process may be paused, so its own timeouts are not enough.
-std::chrono::milliseconds default_limit(const caf::strong_actor_ptr& receiver, std::chrono::milliseconds timeout);
+/// `answer_of`. Any other type gets the usual answer, so that only `report_mistake` reports the mistake.
+template <class Request>
+auto usual_answer() {
+  if constexpr (requires { typename answer_of<Request>; })
+    return std::type_identity<answer_of<Request>>{};
+  else
+    return std::type_identity<propose_result>{};
+}
+
+template <class Request>
+using reply_type = typename decltype(usual_answer<Request>())::type;
+
+enum class mistake { none, no_handle, no_request, not_accepted };
+
+template <class Handle, class Request>
+constexpr mistake mistake_in() {
+  if constexpr (!requires { typename Handle::signatures; })
+    return mistake::no_handle;
+  else if constexpr (!requires { typename answer_of<Request>; })
+    return mistake::no_request;
+  else
+    return cafx::accepts<Handle, Request> ? mistake::none : mistake::not_accepted;
+}
+
+/// True if the request may be sent. If not, the caller compiles only `report_mistake`, because all else would add errors.
+template <class Handle, class Request>
+inline constexpr bool is_sendable = mistake_in<Handle, Request>() == mistake::none;
+
+template <class Handle, class Request, mistake Found = mistake_in<Handle, Request>()>
+failure report_mistake() {
+  static_assert(Found != mistake::no_handle, "the receiver is no handle of an actor: for a result, write *node");
+  static_assert(Found != mistake::no_request,
+                "this type is no request: send your data as the payload of propose, query or client_write");
+  static_assert(
+    Found != mistake::not_accepted,
+    "the receiver does not accept this request: a node takes those of messages.hpp, a client those of client.hpp");
+  return {};
+}
 
 /// Spawns a listener that gives all events of the type `wanted` to the handler.
 event_listener spawn_listener(caf::actor_system& system, const std::type_info& wanted,
@@ -122,33 +161,37 @@ event_listener spawn_listener(caf::actor_system& system, const std::type_info& w
 } // namespace detail
 
 /// As `call`, but returns each answer, also one with an error status.
-template <class Handle, class Request, class Answer = answer_of<Request>>
+template <class Handle, class Request, class Answer = detail::reply_type<Request>>
 result<Answer> call_unchecked(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
-  static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
-  result<Answer> received{failure{status::errored, "the receiver has sent an answer of another type"}};
-  auto target = caf::actor_cast<caf::strong_actor_ptr>(receiver);
-  std::chrono::milliseconds timeout{0};
-  if constexpr (requires { request.timeout; })
-    timeout = request.timeout;
-  if (limit.count() == 0)
-    limit = detail::default_limit(target, timeout);
-  auto why =
-    detail::send_and_wait(target, caf::make_message(std::move(request)), limit, [&](cafx::message_content& content) {
+  if constexpr (!detail::is_sendable<Handle, Request>) {
+    return detail::report_mistake<Handle, Request>();
+  } else {
+    result<Answer> received{failure{status::errored, "the receiver has sent an answer of another type"}};
+    std::chrono::milliseconds timeout{0};
+    if constexpr (requires { request.timeout; })
+      timeout = request.timeout;
+    auto take = [&](cafx::message_content& content) {
       if (auto answer = cafx::take<Answer>(content))
         received = *std::move(answer);
-    });
-  if (why.code != status::success)
-    return why;
-  return received;
+    };
+    auto why = detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(receiver),
+                                     caf::make_message(std::move(request)), limit, timeout, take);
+    if (why.code != status::success)
+      return why;
+    return received;
+  }
 }
 
-/// Sends a request and blocks until its answer. Only for ordinary threads: an actor and a handler of events use `ask`, or
-/// another thread. Each request ends in bounded time. If the receiver has ended, or the connection to it is lost, the
-/// outcome is unknown (`replication_failed`). After `limit`, the thread stops waiting, and the outcome is unknown as well
-/// (`proposal_timeout`). 0: no limit in this process; for a node in another one, the `timeout` of the request and 2 s, or
-/// a minute if it has none.
+/// Sends a request and blocks until its answer. For ordinary threads, and for detached and blocking actors. Other actors and
+/// handlers of events share the threads of CAF: they get `invalid_argument`, and use `ask`. If the receiver has ended, or the
+/// connection to it is lost, the outcome is unknown (`replication_failed`).
+///
+/// After `limit`, the thread stops waiting, and the outcome is unknown as well (`proposal_timeout`). 0: the `timeout` of the
+/// request holds. For a node in another process, the wait ends 2 s after it, or after a minute if the request has none. In
+/// this process, it ends then only if all threads of CAF's scheduler are blocked; without a `timeout`, after 20 s.
 template <class Handle, class Request>
-call_result<answer_of<Request>> call(const Handle& receiver, Request request, std::chrono::milliseconds limit = {}) {
+call_result<detail::reply_type<Request>> call(const Handle& receiver, Request request,
+                                              std::chrono::milliseconds limit = {}) {
   auto answer = call_unchecked(receiver, std::move(request), limit);
   return answer ? checked(*std::move(answer)) : std::move(answer);
 }
@@ -158,20 +201,22 @@ call_result<answer_of<Request>> call(const Handle& receiver, Request request, st
 /// handle, or use the client of kommander/client.hpp.
 template <class Self, class Handle, class Request, class Success, class Failed>
 void ask(Self* self, const Handle& receiver, Request request, Success success, Failed failed) {
-  static_assert(cafx::accepts<Handle, Request>, "the receiver does not accept this request");
-  detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(receiver), caf::make_message(std::move(request)),
-                       [=](cafx::message_content* received, const caf::error& why) mutable {
-                         auto fail = [&](caf::error reason) { failed(reason); }; // handlers may take `caf::error&`
-                         if (received == nullptr)
-                           return fail(why);
-                         auto content = cafx::take<answer_of<Request>>(*received);
-                         if (!content)
-                           return fail(caf::make_error(caf::sec::unexpected_response));
-                         if (auto answer = checked(*std::move(content)))
-                           success(*answer);
-                         else
-                           fail(error_of(answer.error()));
-                       });
+  if constexpr (!detail::is_sendable<Handle, Request>)
+    detail::report_mistake<Handle, Request>();
+  else
+    detail::send_request(*self, caf::actor_cast<caf::strong_actor_ptr>(receiver), caf::make_message(std::move(request)),
+                         [=](cafx::message_content* received, const caf::error& why) mutable {
+                           auto fail = [&](caf::error reason) { failed(reason); }; // handlers may take `caf::error&`
+                           if (received == nullptr)
+                             return fail(why);
+                           auto content = cafx::take<answer_of<Request>>(*received);
+                           if (!content)
+                             return fail(caf::make_error(caf::sec::unexpected_response));
+                           if (auto answer = checked(*std::move(content)))
+                             success(*answer);
+                           else
+                             fail(error_of(answer.error()));
+                         });
 }
 
 /// Returns a listener that calls `handler` with each event of type `Event`, one after the other, on a thread of CAF. The
@@ -179,8 +224,14 @@ void ask(Self* self, const Handle& receiver, Request request, Success success, F
 /// to `spawn_raft` to miss no event.
 template <class Event, class Handler>
 event_listener listen(caf::actor_system& system, Handler handler) {
-  return detail::spawn_listener(system, typeid(Event),
-                                [=](const void* event) mutable { handler(*static_cast<const Event*>(event)); });
+  constexpr bool is_event = cafx::accepts<event_listener, Event>;
+  static_assert(is_event, "this type is no event of a node: event_listener in messages.hpp lists the events. Committed "
+                          "entries reach the state machine, and actors that follow the log");
+  if constexpr (is_event)
+    return detail::spawn_listener(system, typeid(Event),
+                                  [=](const void* event) mutable { handler(*static_cast<const Event*>(event)); });
+  else
+    return {};
 }
 
 /// Calls `handler` with each event of type `Event` of a node in this process, from now on. Returns the listener for

@@ -8,12 +8,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "kommander/entry.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/raft.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 
@@ -46,9 +48,10 @@ struct client_write {
   std::string type;                          ///< As in `propose`.
   payload_list payloads;                     ///< As in `propose`.
   std::chrono::milliseconds timeout{10'000}; ///< Time after which the write is answered in any case.
+  hlc_timestamp not_before = {};             ///< As in `propose`.
 };
 
-/// `result.code` is one of `propose_result`. These have a special meaning:
+/// `result` has the answer of the state machine, or its refusal. These values of `result.code` have a special meaning:
 ///  - `proposal_timeout`: no answer in time; the write may be applied, now or later,
 ///  - `session_expired`: the same, and a retry would not show the outcome,
 ///  - `proposal_queue_full`: this client has too many open requests,
@@ -96,15 +99,64 @@ client_query_result answer_to(const client_query&);
 /// request ends within its timeout. An exit message ends the client, which then answers all open requests, and
 /// closes its sessions without waiting for the result.
 ///
+/// A `worker_request` goes to the leader as at a node: at most once.
+///
 /// The message `client_node` adds a node, or replaces the access to a known one, for example to a restarted node of
 /// this process.
-using client_actor =
-  cafx::typed<client_write_result(client_write), client_read_result(client_read), client_query_result(client_query),
-              partition_map(get_partition_map), void(client_node)>;
+using client_actor = cafx::typed<client_write_result(client_write), client_read_result(client_read),
+                                 client_query_result(client_query), worker_result(worker_request),
+                                 partition_map(get_partition_map), applied_page(read_applied), void(client_node)>;
 
 /// Starts a client. Prepare the system's configuration with `setup`, and load the middleman if the client connects. An
 /// error names the invalid setting.
 result<client_actor> spawn_client(caf::actor_system& system, client_config config);
+
+// -- following the log ------------------------------------------------------------------------------------------------
+
+/// Keys of a feed, and its beginning. The default follows all keys from now on.
+struct follow_options {
+  /// If set: only the keys that this partition owns at entry `first`. Necessary for a partition that owns no keys.
+  std::optional<partition_id> partition = {};
+  log_index first = {}; ///< First entry in the log of `partition`. 0: the next one that its leader applies.
+  request_key key = {}; ///< If set: only the entries with the hash of this key.
+  hash_range keys = {}; ///< Only the entries with a key hash in this range. Default: all, also those without a key.
+  bytes position = {};  ///< If set, instead of the fields above: continue after this `followed_entries::position`.
+  std::chrono::milliseconds timeout{60'000}; ///< Time without a working replica that ends the feed, 1 ms to 24 h.
+};
+
+/// Entries as the state machine has applied them. Those of one key come once and in order, also through splits and merges.
+struct followed_entries {
+  partition_id partition;     ///< Partition that has applied them. 0 without entries.
+  std::vector<entry> entries; ///< Ascending. Empty in the first message, and if only the position has advanced.
+  bytes position;             ///< Place after these entries, for `follow_options`. It is valid at each node.
+};
+
+/// Answer to `followed_entries`. The next message follows it.
+struct entries_seen {};
+
+/// Last message of a feed that cannot continue. The earlier messages have no gap.
+///  - `snapshot_required`: the next entries are compacted, or a merge has deleted them. Read the state again.
+///  - `proposal_timeout`, `stopping`: no replica has answered, or the source has ended. Continue from the last position.
+///  - `unknown_partition`, `invalid_argument`: the partition does not exist, or does not own the keys.
+///  - `errored`: the listener has answered with an error.
+struct follow_ended {
+  status code = status::errored;
+  std::string reason; ///< Explanation for the user.
+};
+
+/// Actor that receives the entries of a feed.
+using entry_listener = cafx::typed<entries_seen(followed_entries), void(follow_ended)>;
+
+/// Ends a feed, without `follow_ended`.
+struct stop_following {};
+
+/// Handle of a feed. The feed also runs without it.
+using log_feed = cafx::typed<void(stop_following)>;
+
+/// Starts a feed, which sends the applied entries to `listener`. It leaves out repeated, refused and removed entries, and
+/// gives a manual proposal at the index of its commit. `source` is a `raft_actor` or a `client_actor`. The feed ends with its
+/// listener or its source, and keeps no entries in the log: `retain` does. An error names the invalid option.
+result<log_feed> follow_log(const feed_source& source, const follow_options& from, entry_listener listener);
 
 } // namespace kommander
 
@@ -115,3 +167,7 @@ KOMMANDER_LOCAL_MESSAGE(20'203, kommander::client_read)
 KOMMANDER_LOCAL_MESSAGE(20'204, kommander::client_read_result)
 KOMMANDER_LOCAL_MESSAGE(20'205, kommander::client_query)
 KOMMANDER_LOCAL_MESSAGE(20'206, kommander::client_query_result)
+KOMMANDER_LOCAL_MESSAGE(20'740, kommander::followed_entries)
+KOMMANDER_LOCAL_MESSAGE(20'741, kommander::entries_seen)
+KOMMANDER_LOCAL_MESSAGE(20'742, kommander::follow_ended)
+KOMMANDER_LOCAL_MESSAGE(20'743, kommander::stop_following)

@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -72,6 +72,7 @@ struct protocol_settings : snapshot_settings {
   std::size_t apply_bytes_max = std::size_t{1} << 20;
   std::size_t wal_queue_entries_max = 8192;
   std::size_t wal_queue_bytes_max = std::size_t{16} << 20;
+  bool read_only = false;
 };
 
 /// Settings of the compaction of logs.

@@ -126,15 +126,24 @@ struct partition_status {
   std::chrono::milliseconds stalled_for{0};
   std::vector<node_id> voters = {}; ///< Voters of the group's own current configuration.
   std::vector<node_id> former_voters =
-    {}; ///< During a joint configuration: the old voters, which also need a majority.
+    {};                              ///< During a joint configuration: the old voters, which also need a majority.
+  std::uint32_t machine_version = 0; ///< Version of the state machine in effect after `applied`. 0: not known.
+  bool reseeding = false;            ///< True while the replica waits for the leader's state; see `reseed`.
 };
 
 /// Quiescent replica without a problem: it has applied all entries.
 struct resting_replica {
   partition_id partition;
   node_id leader;
-  std::uint64_t log_bytes = 0;   ///< As in `partition_status`.
-  std::uint64_t state_bytes = 0; ///< As in `partition_status`.
+  std::uint64_t log_bytes = 0;       ///< As in `partition_status`.
+  std::uint64_t state_bytes = 0;     ///< As in `partition_status`.
+  std::uint32_t machine_version = 0; ///< As in `partition_status`.
+};
+
+/// A worker that has failed within the last seconds, does not start, or does not answer; see `spawn_on_leader`.
+struct worker_problem {
+  partition_id partition;
+  std::string text; ///< Name of the worker and the cause, for example `worker "mail" has crashed: …`.
 };
 
 struct node_status {
@@ -172,6 +181,9 @@ struct node_status {
   std::string disk_shortage = {}; ///< With `disk_full`: one sentence with the directory, its room and the reserve.
   /// Reason why the log refuses all writes until a restart of the node. Empty: it works, or only waits for space.
   std::string log_failure = {};
+  std::vector<worker_problem> worker_problems = {}; ///< Problems of the workers on this node; at most 64.
+  std::uint32_t machine_version = 0;                ///< Version of this node's state machine.
+  std::uint32_t cluster_machine_version = 0; ///< `partition_map::machine_version` on this node. 0: it has no map yet.
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
@@ -201,6 +213,7 @@ enum class finding_code : std::uint8_t {
   replica_behind,         ///< A replica advances, but lacks entries that were committed seconds ago.
   operation_stalled,      ///< A change of partitions, replicas or members has not advanced for 30 s.
   compaction_stalled,     ///< A due compaction has not advanced for 30 s.
+  worker_failing,         ///< A worker of the application has crashed, does not start, or does not answer.
   disk_near_limit,        ///< 80 % of a disk are used.
   sessions_near_limit,    ///< 80 % of a partition's sessions are in use.
   descriptors_near_limit, ///< 80 % of a process's file descriptors are open.
@@ -208,7 +221,7 @@ enum class finding_code : std::uint8_t {
   cluster_near_limit,     ///< The cluster has 80 % of the maximum members or partitions.
   member_joining,         ///< A member catches up, and does not vote yet.
   member_in_maintenance,  ///< A member leads no partition until its maintenance ends.
-  upgrade_in_progress,    ///< The members have different releases.
+  upgrade_in_progress,    ///< The members have different releases, or versions of the state machine.
 };
 
 /// Number of values of `finding_code`.
@@ -301,7 +314,7 @@ struct diagnosis {
   std::string obstacle;                        ///< Why this node cannot serve, apart from its replicas. Empty: it can.
   stop_verdict without;
 
-  /// True if the node is a voter, and each of its replicas has a leader and has caught up.
+  /// True if the node has joined, and each of its replicas has a leader and has caught up.
   [[nodiscard]] bool is_ready() const noexcept;
 
   /// True if each partition takes writes.

@@ -1,10 +1,11 @@
-/// Entry of a partition's log, and the small state that is stored beside the log. Free of CAF.
+/// Entry of a partition's log, its result, and the small state that is stored beside the log. Free of CAF.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -33,23 +34,31 @@ struct entry_origin {
   friend bool operator==(const entry_origin&, const entry_origin&) = default;
 };
 
+/// Maximum of `entry::steady_time`: more than 100,000 years.
+inline constexpr duration steady_time_max{duration::rep{1} << 62};
+
 /// Entry of the log. Its index and term identify it permanently within the partition (log matching).
 struct entry {
   log_index index;
   raft_term term;
-  hlc_timestamp time; ///< Time of the proposal, which is also its ticket.
+  hlc_timestamp time; ///< Time of the proposal, which is also its ticket. It orders events, and may jump ahead.
   entry_kind kind = entry_kind::command;
-  /// Name or key that the application gives to the entry, e.g. "OrderCreated"; up to 255 bytes.
+  /// Name that the application gives to the entry, e.g. "OrderCreated"; up to 255 bytes.
   std::string type;
   /// May share its memory with neighbouring entries. To keep it for long, keep `payload.compacted()`.
   bytes payload;
   entry_origin origin = {};
+  std::uint32_t key_hash = any_key; ///< Hash of the proposal's key, up to `key_hash_max`. `any_key`: it had none.
+  /// Reading of the partition's stopwatch, for leases and other durations. Between two entries, it never decreases, and never
+  /// advances by more than the real time. Readings of different partitions cannot be compared. See include/reference/time.md.
+  duration steady_time = {};
 
   friend bool operator==(const entry&, const entry&) = default;
 
   /// Returns the size that counts against limits in bytes: the content and a fixed overhead.
   [[nodiscard]] std::size_t weight() const noexcept {
-    return payload.size() + type.size() + (origin.client ? 68 : 48);
+    return payload.size() + type.size() + (origin.client ? 68 : 48) + (key_hash != any_key ? 5 : 0)
+           + (steady_time.count() != 0 ? 9 : 0);
   }
 };
 
@@ -58,6 +67,35 @@ struct entry {
 inline bool same_proposal(const entry& x, const entry& y) noexcept {
   return x.time.time != 0 && x.time == y.time && x.term == y.term;
 }
+
+/// Maximum size of the state machine's answers to one proposal, in bytes. Above it, the proposer gets `result_lost`.
+inline constexpr std::size_t result_bytes_max = std::size_t{256} << 10;
+
+/// Result of the state machine for one entry.
+struct entry_result {
+  log_index index;
+  bytes answer = {};    ///< Answer for the proposer. For a refused entry: the reason, of which callers get 1,024 bytes.
+  bool refused = false; ///< True if the entry has changed nothing.
+
+  friend bool operator==(const entry_result&, const entry_result&) = default;
+};
+
+/// Results that a state machine stores with its data. After a crash, the entries in its data are not delivered again, so
+/// only the state machine still knows their results. A repeated proposal needs them.
+struct stored_results {
+  log_index after = {}; ///< The list is complete for the entries after this one.
+  std::vector<entry_result> results =
+    {}; ///< Ascending. Entries without an answer and without a refusal may be missing.
+
+  /// Adds the results of one `apply_entries`, and drops those up to its `results_kept`.
+  void add(const std::vector<entry_result>& more, log_index kept) {
+    after = std::max(after, kept);
+    results.erase(results.begin(), std::ranges::upper_bound(results, after, {}, &entry_result::index));
+    results.insert(results.end(), more.begin(), more.end());
+  }
+
+  friend bool operator==(const stored_results&, const stored_results&) = default;
+};
 
 /// Term and vote in one record. It is durable before any message that depends on it (design rule 1).
 struct hard_state {

@@ -14,6 +14,9 @@ std::uint64_t hash64(std::string_view key) noexcept;
 /// Returns the xxHash32 with seed 0.
 std::uint32_t hash32(std::string_view key) noexcept;
 
+/// Returns the share of one record in `state_chunk::digest`. Leave out what may differ between healthy replicas.
+std::uint64_t record_digest(std::string_view key, std::string_view value) noexcept;
+
 /// Returns `hash64` modulo `buckets`. The distribution is even, but almost all keys move when `buckets` changes. 0
 /// buckets count as 1.
 std::uint32_t static_hash(std::string_view key, std::uint32_t buckets) noexcept;

@@ -2,14 +2,15 @@
 /// data, gives them to new replicas, and moves them when partitions are split or merged.
 ///
 ///   struct accounts : kommander::keyed_map {
-///     void apply(const kommander::entry& next) override {
-///       values[next.type] = next.payload.view(); // type: the key
+///     kommander::bytes apply(const kommander::entry& next) override {
+///       auto old = std::exchange(values[next.type], next.payload.view()); // type: the key
+///       return kommander::bytes{old};                                     // answer to the proposer
 ///     }
 ///   };
 ///   auto machine = kommander::spawn_keyed_state<accounts>(system, {.folder = "accounts"});
 ///   auto node = kommander::spawn_raft(system, config, machine);
 ///
-/// Set `key_hash = route_key(key)` in each proposal and query. The client of kommander/client.hpp does so by itself.
+/// Name the same key in `key` of each proposal and query, so that it reaches the partition with the data.
 /// Data above some hundred megabytes need a state machine with storage of its own; examples/kv has one.
 #pragma once
 
@@ -48,9 +49,10 @@ class keyed_state {
 public:
   virtual ~keyed_state() = default;
 
-  /// Applies a committed entry. Called in index order; after a crash, from the first entry that was not stored.
+  /// Applies a committed entry, and returns the answer to its proposer, which may be empty. Throws `refused` to refuse it.
+  /// Called in index order; after a crash, from the first entry that was not stored.
   /// Each exception must come before the first change, because the removal of the entry does not undo changes.
-  virtual void apply(const entry& next) = 0;
+  virtual bytes apply(const entry& next) = 0;
 
   /// Answers a `query`. An exception becomes the reason in its result. The default throws.
   virtual bytes query(const bytes& question);
@@ -65,6 +67,8 @@ public:
 
   /// Deletes the data of these keys.
   virtual void forget(const key_set& keys) = 0;
+
+  std::uint32_t version_in_effect = 1; ///< During `apply` and `query`: as `apply_entries::version`.
 };
 
 /// Data with one text per key. A derived class only needs `apply`. A `query` with a key returns its text, which is empty

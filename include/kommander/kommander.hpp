@@ -1,12 +1,12 @@
 /// Everything that an application needs.
 #pragma once
 
-#include "kommander/bytes.hpp"
 #include "kommander/call.hpp"
 #include "kommander/client.hpp"
 #include "kommander/config.hpp"
 #include "kommander/detail/network_setup.hpp"
 #include "kommander/diagnosis.hpp"
+#include "kommander/encoding.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/hash.hpp"
 #include "kommander/keyed_state.hpp"
@@ -14,9 +14,9 @@
 #include "kommander/partition_map.hpp"
 #include "kommander/proposals.hpp"
 #include "kommander/raft.hpp"
-#include "kommander/result.hpp"
 #include "kommander/state_machine.hpp"
 #include "kommander/status.hpp"
 #include "kommander/transport.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
+#include "kommander/workers.hpp"

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "kommander/detail/applied_reads.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/diagnosis.hpp"
 #include "kommander/partition_map.hpp"
@@ -54,12 +55,13 @@ struct leader_result {
 /// sees every write that was acknowledged before this request (linearizable). The request appends no entry. Without
 /// `success`, repeat it on this or another node. A node without a replica answers `not_hosted`: use `query` there.
 struct read_barrier {
-  partition_id partition = {};              ///< Unset: the owner of `key_hash`.
-  read_policy policy = read_policy::leader; ///< Replicas that may answer.
-  generation expected_generation = {};      ///< As in `propose`.
-  std::uint32_t key_hash = any_key;         ///< As in `propose`: a former owner of the key refuses the read.
-  bool forward = true;                      ///< True if a follower asks its leader, also with policy `leader`.
-  std::chrono::milliseconds timeout{0};     ///< Maximum time until the answer. 0, and at most: `proposal_timeout`.
+  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  read_policy policy = read_policy::leader;   ///< Replicas that may answer.
+  generation expected_generation = {};        ///< As in `propose`.
+  request_key key = {};                       ///< As in `propose`: a former owner of the key refuses the read.
+  bool forward = true;                        ///< True if a follower asks its leader, also with policy `leader`.
+  std::chrono::milliseconds timeout{0};       ///< Maximum time until the answer. 0, and at most: `proposal_timeout`.
+  raft_term expected_term = {};               ///< As in `query`.
 };
 
 /// `node_is_not_leader`, `transfer_in_progress`: this node does not lead, with policy `leader` and without `forward`.
@@ -69,6 +71,8 @@ struct read_result {
   log_index index;    ///< Last applied index on this node. 0 without success.
   node_info leader;   ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user; empty on success.
+  /// Version of the state machine in effect. Later proposals to this partition or key get at least this one. 0 without success.
+  std::uint32_t machine_version = 0;
 };
 
 /// Transfers the leadership to `target`. Any node passes the request on to the leader. Target 0: the most complete peer,
@@ -82,6 +86,16 @@ struct transfer_leadership {
 /// Gives up the leadership without a successor. Only for the leader.
 struct step_down {
   partition_id partition;
+};
+
+/// Replaces the state of the receiving node's replica by the leader's state, also if the replica has stopped. A leader hands
+/// over first. The replica keeps its old state until the new one is complete, and goes on to vote and to store entries.
+///
+/// `success`: the new state is durable. `pending`: the reseed continues after `timeout`, and a further request waits for it.
+/// `insufficient_voters`: no other healthy replica leads. `snapshot_required`: a state machine does not export or import.
+struct reseed {
+  partition_id partition;
+  std::chrono::milliseconds timeout{60'000}; ///< Maximum time until the answer, 0 or more.
 };
 
 /// Handle of any actor. Handles of all types convert to it.
@@ -100,7 +114,7 @@ public:
   caf::strong_actor_ptr pointer;
 };
 
-/// Prevents the compaction of entries from `index` on, on this node. 0: from the first entry. Replaces the earlier hold
+/// Keeps the entries from `index` on in the log of this node, for `follow_log`. 0: from the first entry. Replaces the earlier hold
 /// of `owner`. A hold ends with `release`, with its owner or with the node; it is not stored. Forgotten holds fill the
 /// disk. `snapshot_required`: some of these entries are already compacted.
 struct retain {
@@ -303,8 +317,8 @@ struct membership_result {
   std::string reason;     ///< Explanation for the user; empty on success.
 };
 
-/// Waits until this node votes in all its partitions, and each one is restored and has a leader. A partition that this
-/// node leads then accepts proposals. After `join_timeout` without progress, `reason` names the cause.
+/// Waits until this node votes in all its partitions, or has caught up as a read-only member. Each partition is then
+/// restored and has a leader. One that this node leads accepts proposals. After `join_timeout` without progress, `reason` names the cause.
 /// `snapshot_required`: no state machine exports data that this node needs. See also `join_progress`.
 struct join {};
 
@@ -327,6 +341,33 @@ struct get_status {
 struct get_partition_status {
   partition_id partition;
 };
+
+class node_clock;
+
+/// Hybrid clock of a node, from which its tickets come. Any thread may use it, while the actor system exists. No function
+/// blocks or sends a message. See include/reference/time.md.
+class hybrid_clock {
+public:
+  hybrid_clock() = default; ///< No clock: `now` returns 0, and `advance` fails.
+
+  hybrid_clock(std::shared_ptr<node_clock> shared, const caf::actor_clock& steady) noexcept
+    : shared_{std::move(shared)},
+      steady_{&steady} {}
+
+  /// Returns a unique timestamp. It is later than all earlier ones of this clock, and than the entries that the node has applied.
+  [[nodiscard]] hlc_timestamp now() const noexcept;
+
+  /// Makes all further timestamps and tickets of the node later than `seen`. `invalid_argument`: `seen` is ahead by more
+  /// than `clock_lead_max`, and the clock has not changed.
+  result<done> advance(const hlc_timestamp& seen) const;
+
+private:
+  std::shared_ptr<node_clock> shared_;
+  const caf::actor_clock* steady_ = nullptr;
+};
+
+/// Returns the `hybrid_clock` of a node in this process. Ask once after each start of the node.
+struct get_clock {};
 
 /// Returns the settings with which this node runs.
 struct get_settings {};
@@ -431,18 +472,18 @@ struct unsubscribe_status {
 
 // -- the handle ---------------------------------------------------------------------------------------------------
 
-/// Proposals and queries. A `raft_actor` converts to this handle and to the next two, so a part of an application can
+/// Proposals, queries and requests to workers. A `raft_actor` converts to this handle and to the next two, so a part of an application can
 /// get just what it needs.
-using log_actor =
-  cafx::typed<propose_result(propose), propose_batch_result(propose_batch), propose_result(commit_proposal),
-              propose_result(rollback_proposal), propose_result(checkpoint), query_result(query)>;
+using log_actor = cafx::typed<propose_result(propose), propose_batch_result(propose_batch),
+                              propose_result(commit_proposal), propose_result(rollback_proposal),
+                              propose_result(checkpoint), query_result(query), worker_result(worker_request)>;
 
 /// Changes of leaders, partitions and members.
 using administration_actor =
   cafx::typed<operation_result(transfer_leadership), operation_result(step_down), operation_result(join),
               operation_result(stop), change_result(change_partitions), change_result(create_partition),
               change_result(remove_partition), change_result(split_partition), change_result(merge_partitions),
-              membership_result(change_membership)>;
+              membership_result(change_membership), operation_result(reseed)>;
 
 /// State of the node and of the cluster, and events.
 using status_actor =
@@ -450,11 +491,15 @@ using status_actor =
               leader_result(is_leader), node_status(get_status), partition_status(get_partition_status),
               node_settings(get_settings), node_metrics(get_metrics), partition_map(get_partition_map),
               membership(get_membership), diagnosis(get_diagnosis), void(subscribe), void(unsubscribe),
-              void(subscribe_status), void(unsubscribe_status)>;
+              void(subscribe_status), void(unsubscribe_status), hybrid_clock(get_clock)>;
+
+/// Node or client from which `follow_log` reads (kommander/client.hpp).
+using feed_source = cafx::typed<applied_page(read_applied)>;
 
 /// Node of the cluster: the application's handle for everything.
-using raft_actor = log_actor::extend_with<administration_actor>::extend_with<status_actor>::extend_with<
-  cafx::typed<read_result(read_barrier), operation_result(retain), operation_result(release)>>;
+using raft_actor =
+  log_actor::extend_with<administration_actor>::extend_with<status_actor>::extend_with<feed_source>::extend_with<
+    cafx::typed<read_result(read_barrier), operation_result(retain), operation_result(release)>>;
 
 } // namespace kommander
 

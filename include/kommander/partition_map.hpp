@@ -17,12 +17,6 @@
 
 namespace kommander {
 
-/// Last key hash.
-inline constexpr std::uint32_t key_hash_max = 0x7fffffff;
-
-/// Stands for "no key hash specified".
-inline constexpr std::uint32_t any_key = 0xffffffff;
-
 /// Key hashes from `first` to `last`, both included. Valid if `first` <= `last` <= `key_hash_max`.
 struct hash_range {
   std::uint32_t first = 0;
@@ -75,6 +69,8 @@ struct partition_placement {
   std::vector<node_id> former;   ///< During a change: previous voters, ascending. Otherwise empty.
   placement_phase phase = placement_phase::settled; ///< State of the change.
   map_version version; ///< Version of the map with the last change of this placement, or with the creation.
+  /// Read-only members, ascending. They have a replica besides `replicas`. Empty if every member has a replica.
+  std::vector<node_id> read_only = {};
 
   /// False if every member has a replica.
   [[nodiscard]] bool is_placed() const noexcept {
@@ -115,6 +111,7 @@ struct partition_info {
   std::vector<node_id> initial_voters;             ///< Voters at the creation, ascending.
   partition_placement placement;                   ///< Nodes with a replica.
   leader_preference preferred = {};                ///< Preferred leader. Not set: as in the whole cluster.
+  std::uint32_t initial_machine_version = 1;       ///< `partition_map::machine_version` at the creation.
 
   friend bool operator==(const partition_info&, const partition_info&) = default;
 };
@@ -180,9 +177,10 @@ inline constexpr std::size_t name_bytes_max = 255; ///< Maximum length of a memb
 
 /// Role of a node in the cluster. The log of each partition contains the node's role there.
 enum class member_role : std::uint8_t {
-  learner = 0, ///< Has joined and catches up. Then it becomes a voter by itself.
-  voter = 1,   ///< Counts for majorities.
-  leaving = 2, ///< Leaves all partitions, and then the roster.
+  learner = 0,   ///< Has joined and catches up. Then it becomes a voter or a read-only member by itself.
+  voter = 1,     ///< Counts for majorities.
+  leaving = 2,   ///< Leaves all partitions, and then the roster.
+  read_only = 3, ///< Has all entries of all partitions and answers reads, but never votes and never leads.
 };
 
 std::string_view to_string(member_role x) noexcept;
@@ -199,6 +197,8 @@ struct member_info {
   endpoint client = {};                    ///< Address of the member's client port. Port 0: none, or not known yet.
   bool maintenance = false;                ///< True if the member is in maintenance: it votes, but does not lead.
   std::uint8_t format = 1;                 ///< Newest format of messages and records that the member's release reads.
+  std::uint32_t machine_version = 1;       ///< Version of the member's state machine, as last reported.
+  bool read_only = false;                  ///< True if the node has the setting `read_only`, whatever its role.
 
   friend bool operator==(const member_info&, const member_info&) = default;
 };
@@ -220,6 +220,12 @@ struct cluster_roster {
   /// Returns the ids of the members in maintenance, ascending.
   [[nodiscard]] std::vector<node_id> in_maintenance() const;
 
+  /// Returns the ids of the members with `read_only` that are not leaving, ascending.
+  [[nodiscard]] std::vector<node_id> read_only_members() const;
+
+  /// True if the node is a member with `read_only`.
+  [[nodiscard]] bool is_read_only(node_id id) const noexcept;
+
   friend bool operator==(const cluster_roster&, const cluster_roster&) = default;
 };
 
@@ -227,7 +233,7 @@ struct cluster_roster {
 enum class join_phase : std::uint8_t {
   asking = 0,      ///< The node asks known members to accept it, or does not know yet that they have.
   catching_up = 1, ///< The node is a learner, or does not vote in all its partitions yet.
-  voter = 2,       ///< The node has joined: it has the data of all its partitions, and votes in them.
+  joined = 2,      ///< The node has the data of all its partitions. It votes in them, unless it is read-only.
 };
 
 std::string_view to_string(join_phase x) noexcept;
@@ -274,6 +280,8 @@ struct partition_map {
   leader_preference preferred = {};       ///< Preferred leader of all partitions without their own preference.
   /// Newest format that all members read. It never falls. Features of a later release wait for its format.
   std::uint8_t format = 1;
+  /// Newest version of the state machine that all members have. It never falls. Each partition follows with an entry.
+  std::uint32_t machine_version = 1;
 
   /// Returns null if there never was a partition with this id. The map also forgets a removed partition with an id
   /// below `next_id`, when none of `operations` names it.

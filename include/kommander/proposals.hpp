@@ -5,26 +5,65 @@
 ///  - `forward`: false if only the node that receives the request may answer. If it does not lead: `node_is_not_leader`.
 ///  - `timeout`: maximum time until the answer. 0: `proposal_timeout`, which also limits each single attempt.
 ///
-/// A request names its `partition`, or its key in `key_hash`, or both:
+/// A request names its `key`, or its `partition`, or both:
 ///  - Only the key: the node finds the partition that owns it. While the key moves, a forwarded request waits for it.
-///  - Both: the partition answers `partition_moved` unless it owns the key.
-///  - Neither: the request goes to partition 0.
+///  - Both: a partition that owns keys answers `partition_moved` unless it owns this one. Partition 0: `invalid_argument`.
+///  - Only the partition: if it owns keys and has a `divisible_state_machine`, a proposal gets `invalid_argument`.
+///  - Neither: `invalid_argument`.
 #pragma once
 
 #include <chrono>
 #include <concepts>
 #include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "kommander/bytes.hpp"
+#include "kommander/hash.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
+
+/// Key of a request. Every text converts to it, for example `.key = "orders/17"`. Only its hash travels with the request.
+class request_key {
+public:
+  request_key() = default; ///< No key.
+
+  template <class Text>
+  requires std::convertible_to<const Text&, std::string_view> request_key(
+    const Text& key) // NOLINT: implicit on purpose
+    : hash_{route_key(key)} {}
+
+  /// Returns the key with this hash, up to `key_hash_max`, for applications with a hash of their own. `any_key`: no key.
+  static constexpr request_key of_hash(std::uint32_t hash) noexcept {
+    request_key key;
+    key.hash_ = hash;
+    return key;
+  }
+
+  /// Returns the position in the key space; `any_key` without a key.
+  [[nodiscard]] constexpr std::uint32_t hash() const noexcept {
+    return hash_;
+  }
+
+  constexpr explicit operator bool() const noexcept {
+    return hash_ != any_key;
+  }
+
+  friend bool operator==(const request_key&, const request_key&) = default;
+
+  template <class Inspector>
+  friend auto inspect(Inspector& f, request_key& x) {
+    return cafx::inspect_each(f, x.hash_);
+  }
+
+private:
+  std::uint32_t hash_ = any_key;
+};
 
 /// Payloads of a proposal. Text and a single payload convert to a list with one element.
 class payload_list : public std::vector<bytes> {
@@ -46,43 +85,61 @@ public:
   }
 };
 
-/// Appends entries to a partition's log. Several payloads are one proposal: consecutive indexes, all or nothing.
-/// The state machine may still refuse single ones.
+/// Appends entries to a partition's log. Several payloads are one proposal: the log has all of them, at consecutive
+/// indexes, or none. The state machine applies or refuses each of them by itself, so an atomic change is one payload.
 ///
-/// With `client` and `sequence`, a proposal may be repeated at any leader. It is applied once, and every success
-/// returns the position of the first attempt. Each new proposal has a higher `sequence`. The log remembers the last 64
+/// With `client` and `sequence`, a proposal may be repeated at any leader. It is applied once, and every attempt
+/// returns the position and the result of the first one. Each new proposal has a higher `sequence`. The log remembers the last 64
 /// answers. If the answer is no longer known, the result is `session_expired`. The first number selects the kind of
 /// the session (include/reference/sessions.md):
 ///  - The present time in microseconds since 1970: a *dated* session. A partition takes any number of them, and never
 ///    applies a request twice. A wrong clock only causes `session_expired`, with a good number in `first_sequence`.
-///  - 1: a *counted* session. It ends when the client proposes nothing for an hour of log time. A repetition of request
+///  - 1: a *counted* session. It ends when the client proposes nothing for an hour of steady time. A repetition of request
 ///    1 after that hour is applied again. Beyond `counted_sessions_max`, new ones get `proposal_queue_full`.
 ///
 /// A pair of `client` and `sequence` names one proposal in the whole cluster, because sessions move with their keys. So
 /// use another `client` in each partition, and continue the numbers after a split or merge.
 struct propose {
-  partition_id partition = {}; ///< Partition that receives the entries. Unset: the owner of `key_hash`.
-  std::string type = {};       ///< Name that the application gives to the entries; 0 to 255 bytes.
-  payload_list payloads;       ///< At least one payload, each with up to `payload_bytes_max` bytes.
+  std::optional<partition_id> partition = {}; ///< Partition that receives the entries. Unset: the owner of `key`.
+  std::string type = {};                      ///< Name that the application gives to the entries; 0 to 255 bytes.
+  payload_list payloads;                      ///< At least one payload, each with up to `payload_bytes_max` bytes.
   /// False: the entries wait for `commit_proposal` or `rollback_proposal` with the ticket of the result, also after a
   /// change of leaders. Only committed ones reach a state machine. Later proposals do not wait for them.
   bool auto_commit = true;
   generation expected_generation = {};        ///< If set: `partition_moved` unless it is the current one.
-  std::uint32_t key_hash = any_key;           ///< `route_key` of the key that the entries change.
+  request_key key = {};                       ///< Key that the entries change.
   client_id client = {};                      ///< Id of the client's session. 0: a retry may be applied twice.
   std::uint64_t sequence = 0;                 ///< Number of the proposal in the session, at least 1.
   std::chrono::milliseconds decide_within{0}; ///< Manual proposal: time until its rollback without a decision. 0: none.
   bool forward = true;                        ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
+  /// If set: `term_changed` unless the leader has this term. So a former leader cannot propose what it has decided.
+  /// It needs `partition`, because each partition has its own terms.
+  raft_term expected_term = {};
+  /// If set: the ticket is later than this time. The proposal does not wait: the leader's clock advances. A time that is
+  /// ahead by more than `clock_lead_max` gets `invalid_argument`.
+  hlc_timestamp not_before = {};
 };
 
+/// Result of the state machine for one payload.
+struct payload_result {
+  bytes answer = {};    ///< Its answer, or the reason of its refusal.
+  bool refused = false; ///< True if the payload has changed nothing.
+
+  friend bool operator==(const payload_result&, const payload_result&) = default;
+};
+
+/// `refused`: the state machine has refused a payload; `call_unchecked` then shows the `results` of all.
 struct propose_result {
   status code = status::errored; ///< Result; `outcome(code)` tells whether the entries are applied.
   hlc_timestamp ticket;          ///< Ticket of the proposal. 0: not appended.
   log_index index;               ///< Index of the last entry. 0: not appended.
   node_info leader;              ///< Leader, if known. Id 0: unknown.
-  std::string reason; ///< Explanation for the user. With `success`: empty, or why the state machine refused the entry.
+  std::string reason; ///< Explanation for the user; empty on success. With `refused`: the reason of the state machine.
   std::uint64_t first_sequence = 0; ///< With `session_expired`: number with which a new dated session can begin.
+  bytes answer = {};                ///< With `success`: answer of the state machine to the last payload.
+  std::vector<payload_result> results =
+    {}; ///< With several payloads, and `success` or `refused`: one for each of them.
 };
 
 /// Maximum number of counted sessions that a partition has seen within an hour.
@@ -97,8 +154,11 @@ inline constexpr std::string_view close_session_type = "kommander.close_session"
 /// Returns the proposal that closes a session: the partition drops its answers, and its earlier requests get
 /// `session_expired`. `sequence`: the next unused number. No state machine receives the proposal.
 inline propose close_session(partition_id partition, client_id client, std::uint64_t sequence) {
-  return {partition, std::string{close_session_type}, {}, true, {}, any_key, client, sequence};
+  return {partition, std::string{close_session_type}, {}, true, {}, {}, client, sequence};
 }
+
+/// Maximum size of the answers and reasons in the result of a batch, in bytes.
+inline constexpr std::size_t batch_answers_bytes_max = std::size_t{4} << 20;
 
 /// Entry of a `propose_batch`. Each is a separate proposal, with the fields of `propose`.
 struct batch_entry {
@@ -106,44 +166,50 @@ struct batch_entry {
   bytes payload;
   bool auto_commit = true;
   generation expected_generation = {};
-  std::uint32_t key_hash = any_key;
+  request_key key = {};
 };
 
 /// Several proposals in one request. They are appended in this order, each with its own ticket, index and result. If
-/// one is refused, the others continue.
+/// one is refused, the others continue. `call` is then false, and `call_unchecked` returns the result of each.
 struct propose_batch {
-  partition_id partition = {}; ///< Unset: the owner of the first key. It refuses the keys of other partitions.
+  /// Unset: each entry needs a key. The owner of the first key gets the batch, and refuses the keys of other partitions.
+  std::optional<partition_id> partition = {};
   std::vector<batch_entry> entries;
   client_id client = {};
   std::uint64_t sequence = 0; ///< With a client: sequence of the first of up to 64 entries. The others follow.
   std::chrono::milliseconds decide_within{0}; ///< As in `propose`.
   bool forward = true;                        ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
+  raft_term expected_term = {};               ///< As in `propose`.
+  hlc_timestamp not_before = {};              ///< As in `propose`.
 };
 
+/// The answers of a batch have at most `batch_answers_bytes_max` together. Later entries get `result_lost`.
 struct propose_batch_result {
   std::vector<propose_result> results; ///< One result per entry, in the same order.
 };
 
-/// Commits a manual proposal: its entries reach the state machine at the position of this decision in the log. A
-/// repeated decision succeeds with the index of the first one. The opposite decision gets `errored`. An unknown ticket,
+/// Commits a manual proposal: its entries reach the state machine at the position of this decision in the log, and
+/// the result has their answers. A repeated decision gets the index and the result of the first one. The opposite decision gets `errored`. An unknown ticket,
 /// or one decided more than 4,096 decisions ago, gets `proposal_not_found`.
 struct commit_proposal {
-  partition_id partition = {}; ///< Unset: the owner of `key_hash`.
+  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
   hlc_timestamp ticket;
   bool forward = true;                  ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
-  std::uint32_t key_hash = any_key;     ///< As in the proposal. Only needed without `partition`.
+  request_key key = {};                 ///< As in the proposal. Only needed without `partition`.
+  raft_term expected_term = {};         ///< As in `propose`.
 };
 
 /// Rolls a manual proposal back: its entries never reach a state machine. It also removes the committed entry at which
 /// the leader's state machine has thrown. No state machine then receives it, on any node, also after restarts.
 struct rollback_proposal {
-  partition_id partition = {}; ///< Unset: the owner of `key_hash`.
+  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
   hlc_timestamp ticket;
   bool forward = true;                  ///< False: only this node may answer.
   std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
-  std::uint32_t key_hash = any_key;     ///< As in the proposal. Only needed without `partition`.
+  request_key key = {};                 ///< As in the proposal. Only needed without `partition`.
+  raft_term expected_term = {};         ///< As in `propose`.
 };
 
 /// Declares that the application no longer needs earlier entries. Every node may compact them, and delivery after a
@@ -157,17 +223,18 @@ struct checkpoint {
   std::chrono::milliseconds timeout{0}; ///< Time until the answer. 0: `proposal_timeout`.
 };
 
-/// Asks the state machine of a partition, which needs a handler for `machine_query`. With policy `leader` or `follower`,
+/// Asks the state machine of a partition, with a `machine_query`. With policy `leader` or `follower`,
 /// the answer includes every write that was acknowledged before the request (linearizable). The request appends no
 /// entry, so it can always be repeated.
 struct query {
-  partition_id partition = {};              ///< Unset: the owner of `key_hash`.
-  bytes payload = {};                       ///< Question, in a format of the application.
-  read_policy policy = read_policy::leader; ///< Replicas that may answer.
-  generation expected_generation = {};      ///< As in `propose`.
-  std::uint32_t key_hash = any_key;         ///< As in `propose`.
-  bool forward = true;                      ///< False: only this node may answer.
-  std::chrono::milliseconds timeout{0};     ///< Time until the answer. 0: `proposal_timeout`.
+  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  bytes payload = {};                         ///< Question, in a format of the application.
+  read_policy policy = read_policy::leader;   ///< Replicas that may answer.
+  generation expected_generation = {};        ///< As in `propose`.
+  request_key key = {};                       ///< As in `propose`.
+  bool forward = true;                        ///< False: only this node may answer.
+  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`.
+  raft_term expected_term = {}; ///< If set: `term_changed` unless the replica has this term when the read is confirmed.
 };
 
 /// Maximum size of the answer to a query, in bytes. Above it, the query gets `payload_too_large`.
@@ -186,6 +253,32 @@ struct query_result {
   std::chrono::milliseconds age{0};
   node_info leader;   ///< Leader, if known. Id 0: unknown.
   std::string reason; ///< Explanation for the user; empty on success.
+  hlc_timestamp time =
+    {}; ///< Later than each entry that the answer includes. For `not_before` of the proposals that it causes.
+};
+
+/// Maximum length of a worker's name, in bytes.
+inline constexpr std::size_t worker_name_bytes_max = 255;
+
+/// Asks the worker with this name on the leader of a partition; see `spawn_on_leader`. The worker receives the request
+/// at most once: a node or a client repeats it only while it certainly has not arrived. Concurrent requests may arrive
+/// in any order. The worker has at most `proposal_timeout` for its answer.
+struct worker_request {
+  std::optional<partition_id> partition = {}; ///< Unset: the owner of `key`.
+  std::string name = {};                      ///< Name of the worker, 1 to `worker_name_bytes_max` bytes.
+  bytes payload = {};                         ///< Content, in a format of the application; up to `payload_bytes_max`.
+  request_key key = {};                       ///< If set: only a worker that serves this key receives the request.
+  bool forward = true;                        ///< False: only this node may answer. A client ignores it.
+  std::chrono::milliseconds timeout{0};       ///< Time until the answer. 0: `proposal_timeout`; at a client 10 s.
+};
+
+/// `outcome(code)` tells what the worker has done. `applied`: it has answered. `refused`: it has refused the request.
+/// `not_applied`: it has not received the request, and never will. `unknown`: it may receive it, or may have done so.
+struct worker_result {
+  status code = status::errored;
+  bytes answer = {}; ///< With `success`: answer of the worker. Above `answer_bytes_max`, the status is `result_lost`.
+  node_info leader = {};   ///< Leader, if known. Id 0: unknown.
+  std::string reason = {}; ///< Explanation for the user; empty on success. With `refused`: the reason of the worker.
 };
 
 /// Maximum number of tickets in one answer.
@@ -198,11 +291,12 @@ struct get_pending_tickets {
 };
 
 struct pending_ticket {
-  hlc_timestamp ticket;            ///< Ticket of the proposal.
-  log_index index;                 ///< Index of the last entry.
-  std::uint64_t entries = 0;       ///< Number of entries.
-  std::uint64_t bytes = 0;         ///< Size in memory.
-  std::uint64_t decide_before = 0; ///< Deadline in milliseconds since 1970, by the clock of the log. 0: none.
+  hlc_timestamp ticket;      ///< Ticket of the proposal.
+  log_index index;           ///< Index of the last entry.
+  std::uint64_t entries = 0; ///< Number of entries.
+  std::uint64_t bytes = 0;   ///< Size in memory.
+  std::uint64_t decide_before =
+    0; ///< Expected deadline in milliseconds since 1970, by this node's hybrid clock. 0: none.
 };
 
 struct pending_tickets {

@@ -15,8 +15,8 @@
 
 #include "kommander/config.hpp"
 #include "kommander/messages.hpp"
-#include "kommander/result.hpp"
 #include "kommander/state_machine.hpp"
+#include "kommander/status.hpp"
 #include "kommander/transport.hpp"
 #include "kommander/wal.hpp"
 
@@ -204,10 +204,10 @@ struct client_security {
 
 /// Opens a port for client processes at the address or host name `where`, and returns its address. Port 0: any free
 /// port. Clients use `kommander::connect` and may send these requests to `node`, and nothing to other actors: propose,
-/// propose_batch, commit_proposal, rollback_proposal, checkpoint, query, get_pending_tickets, get_partition_status,
+/// propose_batch, commit_proposal, rollback_proposal, checkpoint, query, worker_request, get_pending_tickets, get_partition_status,
 /// get_metrics, get_settings, get_partition_map,
 /// change_partitions, get_membership, change_membership, wait_for_leader, get_leader, is_leader, transfer_leadership,
-/// step_down, read_barrier, get_status. With `client_rights::propose_and_read`, requests that change partitions,
+/// step_down, reseed, read_barrier, get_status, and the reads of `follow_log`. With `client_rights::propose_and_read`, requests that change partitions,
 /// leaders or members are refused with CAF's error `unexpected_message`. The port and its connections close when `node`
 /// ends.
 ///
@@ -219,7 +219,7 @@ result<endpoint> publish_client_port(caf::actor_system& system, const raft_actor
 /// Connects a client process to the client port of a node, without blocking the middleman or other actors. Returns the
 /// node's handle or, within `timeout`, an error. If the connection is lost, monitors of the handle receive a
 /// `down_msg`. Open requests are then never answered, and their outcome is unknown. Call it from an ordinary thread,
-/// for example in `caf_main`.
+/// for example in `caf_main`. On a thread that actors share: `invalid_argument`.
 result<raft_actor> connect(caf::actor_system& system, const endpoint& node, std::chrono::milliseconds timeout,
                            const client_security& security = {});
 
@@ -271,7 +271,7 @@ result<recovery_report> inspect_offline(const wal_factory& log);
 ///
 /// Refused without changes: a log in use or of another node, and a node that is already the only voter. Also refused,
 /// unless `force` is set: a majority that may be alive (a voter accepts connections or is missing in `members`), a
-/// survivor that does not vote, and a quarantined or damaged log. Blocks for the timeout and the writes to the log.
+/// survivor that does not vote or is read-only, and a quarantined or damaged log. Blocks for the timeout and the writes to the log.
 /// After a failure or crash in between, the node has no quorum: run it again.
 result<recovery_report> recover_offline(const wal_factory& log, const recovery_request& request);
 

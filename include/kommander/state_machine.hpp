@@ -1,6 +1,7 @@
 /// Interface of the application's state machine, the actor that receives all committed entries.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <exception>
 #include <functional>
@@ -13,6 +14,7 @@
 
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/entry.hpp"
+#include "kommander/hash.hpp"
 #include "kommander/partition_map.hpp"
 
 namespace kommander {
@@ -21,19 +23,17 @@ namespace kommander {
 struct apply_entries {
   partition_id partition;
   std::vector<entry> entries;
-  /// True for entries that were applied before an orderly stop. An application repeats no effects for them, for example
-  /// it sends no mails. After a crash, the last applied entries may arrive with `false` again.
+  /// True for entries that were applied before an orderly stop. After a crash, the last applied entries may arrive with
+  /// `false` again. Every replica applies every entry, so effects such as mails belong into a worker on the leader.
   bool restored = false;
-};
-
-/// Entry that the state machine refused.
-struct entry_failure {
-  log_index index;
-  std::string reason; ///< Callers get its first 1,024 bytes.
+  log_index results_kept = {}; ///< The log has stored the results up to this entry; see `stored_results`.
+  /// Version of the rules for all these entries, the same on each replica. It never falls, and is at most
+  /// `machine_handle::version`. include/reference/versions.md shows its use.
+  std::uint32_t version = 1;
 };
 
 /// Thrown within `apply_each` or by `keyed_state::apply` to refuse an entry, before it has changed anything. The caller of
-/// the proposal gets the text as `propose_result::reason`, and every other node refuses the entry as well.
+/// the proposal gets `status::refused` with this text, and every other node refuses the entry as well.
 struct refused : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -44,17 +44,20 @@ struct apply_stop {
   std::exception_ptr thrown;
 };
 
-/// Answer to entries. Each failure becomes a `replication_error` event, and delivery continues.
+/// Answer to entries. Each refusal also becomes a `replication_error` event, and delivery continues.
 struct applied {
   /// The state up to this entry survives a crash, so the log may be compacted up to here. 0: no news. A state machine
   /// that reports this index must do so from its first answer on.
   log_index durable_index;
-  std::vector<entry_failure> failures; ///< Refused entries of this message.
+  /// Answers and refusals, which every replica must give alike. An entry without a result is applied, with an empty answer.
+  std::vector<entry_result> results = {};
   std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
   std::uint64_t state_bytes = 0; ///< Size of the partition's state, for the status; may be an estimate. 0: no news.
 };
 
-/// Calls `apply(entry)` for each entry, and returns the answer without a `durable_index`. `refused` becomes a failure.
+/// Calls `apply(entry)` for each entry, and returns the results without a `durable_index`. `apply` returns the answer
+/// to the proposer: `bytes`, a `std::string`, or nothing. It refuses the entry with `refused`.
+///
 /// Any other exception stops the partition on this node, and the error names this entry. The entries before it count
 /// as applied and are not delivered again, so keep their effects. The entry that throws must leave no effect.
 template <class Apply>
@@ -62,9 +65,12 @@ applied apply_each(const apply_entries& committed, Apply apply) {
   applied answer;
   for (auto next = committed.entries.begin(); next != committed.entries.end() && !answer.stop; ++next) {
     try {
-      apply(*next);
+      if constexpr (std::is_void_v<decltype(apply(*next))>)
+        apply(*next);
+      else if (bytes said{apply(*next)}; !said.empty())
+        answer.results.push_back({next->index, std::move(said)});
     } catch (const refused& why) {
-      answer.failures.push_back({next->index, why.what()});
+      answer.results.push_back({next->index, bytes{why.what()}, true});
     } catch (...) {
       answer.stop = apply_stop{{next, committed.entries.end()}, std::current_exception()};
     }
@@ -72,22 +78,13 @@ applied apply_each(const apply_entries& committed, Apply apply) {
   return answer;
 }
 
-/// Actor of the application. It receives the next message of a partition after its answer to the last one. One actor
-/// may serve all partitions. An `error` as the answer counts for all entries of the message. Only entries of kind
-/// `command` are delivered.
-///
-/// A handler that throws stops only its partition on this node, at that entry; the actor continues. With `apply_each`,
-/// the error names the entry at once, otherwise after a restart of the node. Restart the node with a corrected state
-/// machine, or remove the entry with `rollback_proposal`. Partition 0 itself continues: only the application's entries
-/// in it wait.
-using state_machine = cafx::typed<applied(apply_entries)>;
-
-// -- queries ------------------------------------------------------------------------------------------------------
-
 /// Question of a `query`. The machine has applied at least all entries that the answer must include.
 struct machine_query {
   partition_id partition;
-  bytes payload; ///< As in `query`.
+  bytes payload;             ///< As in `query`.
+  std::uint32_t version = 1; ///< Version in effect. The last entry that the machine has received may have a lower one.
+  /// This replica's estimate of the present `entry::steady_time`. It tells whether a deadline is due. Only an entry may act on that.
+  duration steady_time = {};
 };
 
 /// Answer to a question. An `error` or an exception in its place: the caller gets `errored` with its text.
@@ -95,8 +92,23 @@ struct machine_answer {
   bytes payload; ///< As in `query_result`.
 };
 
-/// Optional addition to every kind of state machine, for example `state_machine::extend_with<query_handler>`.
-using query_handler = cafx::typed<machine_answer(machine_query)>;
+/// Handler for a state machine that answers no queries: `return {apply, no_queries};`. A `query` gets `errored`.
+inline constexpr auto no_queries = [](const machine_query&) -> machine_answer {
+  throw std::logic_error{"it answers no queries: replace no_queries by a handler for machine_query"};
+};
+
+/// Actor of the application. It receives the next message of a partition after its answer to the last one. One actor
+/// may serve all partitions. An `error` as the answer counts for all entries of the message. Only entries of kind
+/// `command` are delivered.
+///
+/// A start delivers entries again, and they must get the same results as before. A state machine that stores its data
+/// would have to skip such entries, so it is a `full_state_machine`.
+///
+/// A handler that throws stops only its partition on this node, at that entry; the actor continues. With `apply_each`,
+/// the error names the entry at once, otherwise after a restart of the node. Restart the node with a corrected state
+/// machine, or remove the entry with `rollback_proposal`. Partition 0 itself continues: only the application's entries
+/// in it wait.
+using state_machine = cafx::typed<applied(apply_entries), machine_answer(machine_query)>;
 
 // -- durability, export and import --------------------------------------------------------------------------------
 
@@ -117,6 +129,10 @@ struct durable_state {
   std::uint64_t state_bytes = 0; ///< As in `applied`.
   /// Directory of the machine's files. The node refuses proposals before its disk is full. Empty: no disk is watched.
   std::string directory = {};
+  /// Results of the entries up to `index`, stored atomically with them. After an import, the list begins after its index. A
+  /// state machine that never answers or refuses returns `stored_results{}`. Unset: a proposal that is repeated after a
+  /// restart may get `result_lost`.
+  std::optional<stored_results> results = {};
 };
 
 /// Requests a part of the state after exactly the entries that the machine received before this message, up to `index`.
@@ -136,6 +152,9 @@ struct state_chunk {
   bytes data;   ///< At most about `bytes_max` bytes. Only the last part may be empty.
   bytes cursor; ///< Position of the next part, in a format of the machine. Only the last part may have an empty one.
   bool last = false; ///< True if this is the last part.
+  /// Sum of `record_digest` over the records of this part, to compare replicas that export in different orders or parts. 0:
+  /// not told; replicas with different bytes can then not be compared. `export_range` needs none.
+  std::uint64_t digest = 0;
 };
 
 /// Ends an export. The machine releases the fixed state of the session.
@@ -147,6 +166,8 @@ struct end_export {
 /// Part of a state that another node has exported. Each part follows the answer to the previous one. The machine stores
 /// the parts separately. With the last part it replaces its state atomically and durably, and `index` becomes its
 /// durable index. Offset 0 starts a new import and discards an unfinished one.
+///
+/// In a `reseed`, the machine may hold the entry `index` already, and imports the state nevertheless.
 ///
 /// The state is one stream of bytes. A part may end at any byte of it, also within an exported part.
 struct import_state {
@@ -177,14 +198,11 @@ struct drop_partition {
   partition_id partition;
 };
 
-/// Optional addition to every kind of state machine, like `query_handler`.
-using drop_handler = cafx::typed<void(drop_partition)>;
-
 /// State machine that reports its durable state and exports it to other nodes. A node that needs compacted entries
 /// receives this state instead. Without an export, the node stays behind (`snapshot_required`).
 using full_state_machine =
-  cafx::typed<applied(apply_entries), durable_state(get_durable_index), state_chunk(export_state), void(end_export),
-              import_result(import_state), void(abort_import)>;
+  cafx::extended<state_machine, durable_state(get_durable_index), state_chunk(export_state), void(end_export),
+                 import_result(import_state), void(abort_import), void(drop_partition)>;
 
 // -- keys that move -------------------------------------------------------------------------------------------------
 
@@ -195,6 +213,7 @@ struct export_range {
   std::uint64_t session = 0;
   bytes cursor;
   std::size_t bytes_max = 0;
+  duration steady_time = {}; ///< Steady time of the source. Export each deadline as its distance from this time.
 };
 
 /// Part of an exported range, delivered in order through the log of `what.target` to each of its replicas, like an
@@ -213,6 +232,8 @@ struct import_range {
   std::uint64_t offset = 0;
   bytes data;
   bool last = false;
+  std::uint32_t version = 1; ///< As in `apply_entries`. At least the version of the source.
+  duration steady_time = {}; ///< Steady time of the target at `index`. Add it to each exported distance.
 };
 
 /// Delivered through the log, like an entry: the machine deletes data that the partition no longer owns. In the source
@@ -225,24 +246,48 @@ struct drop_range {
 };
 
 /// State machine that can divide its state, so that partitions split and merge with their data.
-using divisible_state_machine = full_state_machine::extend_with<
-  cafx::typed<state_chunk(export_range), import_result(import_range), applied(drop_range)>>;
+using divisible_state_machine =
+  cafx::extended<full_state_machine, state_chunk(export_range), import_result(import_range), applied(drop_range)>;
 
-/// Handle of any state machine. It detects the supported interface from the type of the actor handle.
+/// Handle of any state machine. It detects the interface from the type of the actor handle, which may have further
+/// messages of the application. A handle with only a part of an interface does not compile.
 struct machine_handle {
   machine_handle() = default;
 
+  /// Gives a machine its `version`: `machine_handle{system.spawn(bank), 2}`.
+  machine_handle(machine_handle machine, std::uint32_t newest) : machine_handle{std::move(machine)} {
+    version = newest;
+  }
+
   /// By value: a moved-in handle leaves no reference that would keep the actor alive.
   template <class... Signatures>
-  machine_handle(caf::typed_actor<Signatures...> x) : plain{x} { // NOLINT: implicit on purpose
-    if constexpr (cafx::understands<full_state_machine, caf::typed_actor<Signatures...>>)
+  machine_handle(caf::typed_actor<Signatures...> x) { // NOLINT: implicit on purpose
+    using given = caf::typed_actor<Signatures...>;
+    if constexpr (takes_any<given, export_range, import_range, drop_range>)
+      static_assert(cafx::understands<divisible_state_machine, given>,
+                    "this actor has only a part of divisible_state_machine: declare it with that type, or with "
+                    "cafx::extended<divisible_state_machine, ...>");
+    else if constexpr (takes_any<given, get_durable_index, export_state, end_export, import_state, abort_import,
+                                 drop_partition>)
+      static_assert(cafx::understands<full_state_machine, given>,
+                    "this actor has only a part of full_state_machine: declare it with that type, or with "
+                    "cafx::extended<full_state_machine, ...>");
+    else
+      static_assert(cafx::understands<state_machine, given>,
+                    "this actor is no state_machine: declare it with that type, and handle apply_entries and "
+                    "machine_query (or use no_queries)");
+    if constexpr (cafx::understands<state_machine, given>)
+      plain = state_machine{x};
+    if constexpr (cafx::understands<full_state_machine, given>)
       full = full_state_machine{x};
-    if constexpr (cafx::understands<divisible_state_machine, caf::typed_actor<Signatures...>>)
+    if constexpr (cafx::understands<divisible_state_machine, given>)
       divisible = divisible_state_machine{x};
-    if constexpr (cafx::understands<query_handler, caf::typed_actor<Signatures...>>)
-      queries = query_handler{x};
-    if constexpr (cafx::understands<drop_handler, caf::typed_actor<Signatures...>>)
-      drops = drop_handler{x};
+  }
+
+  template <std::same_as<caf::actor> Untyped>
+  machine_handle(Untyped) { // NOLINT: implicit, so that the compiler prints this text
+    static_assert(sizeof(Untyped) == 0,
+                  "this actor has no type: let its function return state_machine::behavior_type, not caf::behavior");
   }
 
   explicit operator bool() const noexcept {
@@ -252,11 +297,17 @@ struct machine_handle {
   state_machine plain;
   full_state_machine full;           ///< Invalid if the machine does not support it.
   divisible_state_machine divisible; ///< Invalid if the machine does not support it.
-  query_handler queries;             ///< Invalid if the machine does not support it.
-  drop_handler drops;                ///< Invalid if the machine does not support it.
+  /// Newest version of the rules that this machine can apply, at least 1. All machines of a node have the same one. The
+  /// cluster uses a version when all members have it, and then refuses older nodes.
+  std::uint32_t version = 1;
+
+private:
+  template <class Handle, class... Requests>
+  static constexpr bool takes_any = (cafx::accepts<Handle, Requests> || ...);
 };
 
-/// Returns the state machine of a partition. Called once per partition, when it starts on this node.
+/// Returns the state machine of a partition. Called when the partition starts on this node, also in the `reseed` of a
+/// replica that has failed.
 using state_machine_factory = std::function<machine_handle(partition_id)>;
 
 } // namespace kommander

@@ -1,8 +1,11 @@
-/// Status that ends every request, and its meaning for the proposed entry. Free of CAF.
+/// Status that ends every request, its meaning for the proposed entry, and `result`: a value or an error. Free of CAF.
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <utility>
+#include <variant>
 
 namespace kommander {
 
@@ -45,6 +48,21 @@ enum class status : std::uint8_t {
   /// The disk of the leader, or those of a majority, have less free space than `disk_reserve_bytes`. Nothing is appended.
   /// Repeat the request when the disks have space. Reads, checkpoints and administration continue.
   disk_full = 45,
+  /// The proposal is committed, and the state machine has refused it, or at least one of its payloads.
+  refused = 46,
+  /// The proposal is committed, and the state machine has applied or refused it. Its result is too large, or no longer
+  /// known. Ask the state machine with a query.
+  result_lost = 47,
+  /// The partition's leader has another term than `expected_term`. Nothing is appended.
+  term_changed = 48,
+  /// The leader has no running worker with this name. No worker has received the request.
+  no_worker = 50,
+  /// The worker has received the request, and has thrown or answered with an error. It may have done a part of the work.
+  worker_failed = 51,
+  /// Only from `call` and `ask`: some entries of a batch are committed, and others are not appended.
+  partly_applied = 49,
+  /// `decode` has found a field or an alternative that this release of the application does not know. Keep the data.
+  unknown_fields = 57,
 };
 
 /// Outcome for the proposed entry.
@@ -52,11 +70,12 @@ enum class proposal_outcome : std::uint8_t {
   applied,     ///< Durable on a majority, permanent, and applied on the leader.
   not_applied, ///< Certainly not appended. A retry cannot apply the entry twice.
   unknown,     ///< Possibly committed, now or later. Retry only entries that may be applied twice.
+  refused,     ///< Committed, and refused by the state machine. With several payloads, it may have applied the others.
 };
 
-/// How a request can still succeed after a status. Only the last two values mean that its outcome is unknown.
+/// How a request can still succeed after a status. The last two values mean that its outcome is unknown.
 enum class retry : std::uint8_t {
-  never,             ///< The request has succeeded, or it is wrong.
+  never,             ///< The request is committed, or it is wrong.
   same_node,         ///< Repeat it at once, at the same node.
   after_pause,       ///< Repeat it when the load has fallen.
   other_node,        ///< Repeat it at the leader, or at any other node.
@@ -78,5 +97,78 @@ std::string_view to_string(status x) noexcept;
 
 /// True if `x` is a value of the enumeration. Check each status that comes from the network.
 bool is_valid(status x) noexcept;
+
+/// Error with a status for the program and a message for the user. The message names the wrong value, the rule and the
+/// remedy.
+struct failure {
+  status code = status::errored;
+  std::string message;
+};
+
+/// Returns the error for an invalid argument. `message` names the value, the rule and the remedy.
+inline failure invalid_argument(std::string message) {
+  return {status::invalid_argument, std::move(message)};
+}
+
+/// Holds a `T` or a `failure`.
+template <class T>
+class [[nodiscard]] result {
+public:
+  result(T value) : content_{std::in_place_index<0>, std::move(value)} { // NOLINT: implicit on purpose
+    // nop
+  }
+
+  result(failure why) : content_{std::in_place_index<1>, std::move(why)} { // NOLINT: implicit on purpose
+    // nop
+  }
+
+  [[nodiscard]] bool ok() const noexcept {
+    return content_.index() == 0;
+  }
+
+  explicit operator bool() const noexcept {
+    return ok();
+  }
+
+  /// Returns the value. Throws `std::bad_variant_access` if there is none.
+  T& value() & {
+    return std::get<0>(content_);
+  }
+
+  const T& value() const& {
+    return std::get<0>(content_);
+  }
+
+  T&& value() && {
+    return std::get<0>(std::move(content_));
+  }
+
+  T& operator*() & {
+    return value();
+  }
+
+  const T& operator*() const& {
+    return value();
+  }
+
+  T* operator->() {
+    return &value();
+  }
+
+  const T* operator->() const {
+    return &value();
+  }
+
+  /// Returns the error. Throws `std::bad_variant_access` if there is none.
+  [[nodiscard]] const failure& error() const {
+    return std::get<1>(content_);
+  }
+
+private:
+  std::variant<T, failure> content_;
+};
+
+/// Value of a successful operation without a result.
+struct done {};
 
 } // namespace kommander

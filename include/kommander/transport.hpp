@@ -11,7 +11,7 @@
 #include "kommander/config.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/detail/raft_message.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander {
@@ -92,6 +92,7 @@ struct node_card {
   std::vector<std::uint64_t> renewals = {};
   std::uint8_t format = 1; ///< Newest format of messages and records that the node's release reads.
   known_starts known = {}; ///< Starts of the node's peers. A link shows the card again when one of them restarts.
+  std::uint32_t machine_version = 1; ///< Version of the node's state machine.
 
   friend bool operator==(const node_card&, const node_card&) = default;
 };

@@ -1,12 +1,14 @@
-/// Identifiers, positions and timestamps. Each has its own type, so that the compiler detects a term in place of an index. Free of
-/// CAF, because the cores include this header.
+/// Payloads, identifiers, positions and timestamps. Each has its own type, so that the compiler detects a term in place of an
+/// index. Free of CAF, because the cores include this header.
 #pragma once
 
 #include <algorithm>
 #include <chrono>
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,6 +16,70 @@
 #include "kommander/detail/caf/inspect.hpp"
 
 namespace kommander {
+
+/// Immutable sequence of bytes. A copy costs one atomic increment, whatever the size. A slice shares the memory of its
+/// owner. Safe to read from any thread.
+class bytes {
+public:
+  bytes() noexcept = default;
+
+  /// Takes ownership of `content` without copying it.
+  explicit bytes(std::string content) {
+    if (content.empty())
+      return;
+    owner_ = std::make_shared<const std::string>(std::move(content));
+    view_ = *owner_;
+  }
+
+  /// Returns a copy of `content`.
+  static bytes copy(std::string_view content) {
+    return bytes{std::string{content}};
+  }
+
+  /// Returns the bytes [offset, offset + length), which share this memory. Empty if the range exceeds `size()`.
+  [[nodiscard]] bytes slice(std::size_t offset, std::size_t length) const {
+    bytes result;
+    if (length > 0 && offset + length <= view_.size()) {
+      result.owner_ = owner_;
+      result.view_ = view_.substr(offset, length);
+    }
+    return result;
+  }
+
+  /// Returns a copy with its own memory, so that a small slice does not keep a large owner alive.
+  [[nodiscard]] bytes compacted() const {
+    return owner_ && owner_->size() != view_.size() ? copy(view_) : *this;
+  }
+
+  /// Returns the memory that this object shares. The pointer expires with the last copy or slice.
+  [[nodiscard]] std::weak_ptr<const std::string> owner() const noexcept {
+    return owner_;
+  }
+
+  [[nodiscard]] const char* data() const noexcept {
+    return view_.data();
+  }
+
+  [[nodiscard]] std::size_t size() const noexcept {
+    return view_.size();
+  }
+
+  [[nodiscard]] bool empty() const noexcept {
+    return view_.empty();
+  }
+
+  [[nodiscard]] std::string_view view() const noexcept {
+    return view_;
+  }
+
+  friend bool operator==(const bytes& x, const bytes& y) noexcept {
+    return x.view_ == y.view_;
+  }
+
+private:
+  std::shared_ptr<const std::string> owner_;
+  std::string_view view_;
+};
 
 /// Unsigned 64-bit number that only compares with numbers of the same kind. `Tag` names the kind.
 template <class Tag>
@@ -125,6 +191,12 @@ using client_id = tagged_number<struct client_id_tag>;
 /// Number of a write of one core to its log. Writes become durable in this order.
 using write_sequence = tagged_number<struct write_sequence_tag>;
 
+/// Last key hash.
+inline constexpr std::uint32_t key_hash_max = 0x7fffffff;
+
+/// Stands for "no key hash specified".
+inline constexpr std::uint32_t any_key = 0xffffffff;
+
 /// Length of time.
 using duration = std::chrono::microseconds;
 
@@ -210,33 +282,8 @@ std::string to_string(const hlc_timestamp& x);
 /// Parses the output of `to_string`; unset if the text is invalid.
 std::optional<hlc_timestamp> parse_timestamp(std::string_view text);
 
-/// Clock of a node. Not thread-safe: each actor that issues timestamps has its own clock with its own `node`. The
-/// caller passes the wall time, so the clock is deterministic.
-class hybrid_clock {
-public:
-  explicit hybrid_clock(std::uint64_t node) noexcept : node_{node} {
-    // nop
-  }
-
-  /// Returns a timestamp greater than all issued or observed ones. If the counter overflows, the time advances. A wall
-  /// time above `milliseconds_max` is reduced to that limit.
-  hlc_timestamp issue(std::uint64_t wall_milliseconds) noexcept {
-    auto wall = std::min(wall_milliseconds, hlc_timestamp::milliseconds_max) << hlc_timestamp::counter_bits;
-    last_ = wall > last_ ? wall : last_ + 1;
-    return {last_, node_};
-  }
-
-  /// Takes a received timestamp into account. A timestamp above `milliseconds_max` is damaged or forged, and ignored:
-  /// otherwise a forged maximum would leave no later timestamp to issue.
-  void observe(const hlc_timestamp& seen) noexcept {
-    if (seen.time > last_ && seen.milliseconds() <= hlc_timestamp::milliseconds_max)
-      last_ = seen.time;
-  }
-
-private:
-  std::uint64_t node_;
-  std::uint64_t last_ = 0;
-};
+/// Maximum distance by which a timestamp of the application may be ahead of a node's hybrid clock and of its wall clock.
+inline constexpr std::chrono::milliseconds clock_lead_max = std::chrono::hours{1};
 
 } // namespace kommander
 

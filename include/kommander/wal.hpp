@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "kommander/entry.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace rocksdb {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "kommander/bytes.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander::net {
 

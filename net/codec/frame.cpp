@@ -21,7 +21,7 @@ void fields(Codec& codec, introduction& content) {
   codec(card.start);
   codec.list(card.start_values);
   codec.list(card.renewals);
-  codec(card.format);
+  codec(card.format, card.machine_version);
   codec.list(card.known);
   codec.require(!address.host.empty() && address.host.size() <= host_bytes_max && address.port != 0);
 }

@@ -55,7 +55,8 @@ void fields(Codec& codec, heartbeat& beat) {
 
 template <class Codec>
 void fields(Codec& codec, heartbeat_reply& reply) {
-  codec.flags(reply.quiesced, reply.saturated, reply.quarantined, reply.machine_hangs, reply.disk_full);
+  codec.flags(reply.quiesced, reply.saturated, reply.quarantined, reply.machine_hangs, reply.disk_full,
+              reply.wants_state);
   codec(reply.round);
 }
 

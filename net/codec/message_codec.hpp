@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/detail/raft_message.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
+#include "kommander/types.hpp"
 #include "net/codec/body_budget.hpp"
 
 namespace kommander::net {

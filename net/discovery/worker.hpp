@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "kommander/detail/caf_compat.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander::net {
 

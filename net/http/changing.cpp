@@ -119,6 +119,7 @@ http_answer drain(const http_services& services, const http_question& question) 
   std::erase_if(led, [](const partition_status& partition) { return partition.role != raft_role::leader; });
   std::map<node_id, std::size_t> attempts; // spreads the leaders
   for (auto& partition : led) {
+    std::erase_if(partition.peers, [&](const peer_status& peer) { return roster.is_read_only(peer.peer); });
     std::ranges::sort(partition.peers, {}, [&](const peer_status& peer) {
       return std::pair{!peer.recently_active, attempts[peer.peer]};
     });
@@ -139,6 +140,14 @@ http_answer drain(const http_services& services, const http_question& question) 
 http_answer give_up(const http_services& services, const http_question& question) {
   services.node.ask(step_down{question.partition()});
   return done_answer();
+}
+
+http_answer replace_state(const http_services& services, const http_question& question) {
+  reseed what{question.partition(), question.body.time(60s)};
+  auto done = call(services.node.handle(), what, what.timeout + slack);
+  if (!done && done.error().code != status::pending)
+    throw problem_of(done.error());
+  return done ? done_answer() : http_answer{202, text_of({{"code", "pending"}})};
 }
 
 http_answer change_members(const http_services& services, change_membership what) {
@@ -176,6 +185,7 @@ constexpr http_route change_table[] = {
   {"POST", "/v1/partitions/{}/replication-factor", administration, "factor timeout_ms", replicate},
   {"POST", "/v1/partitions/{}/transfer", administration, "target", transfer},
   {"POST", "/v1/partitions/{}/step-down", administration, "", give_up},
+  {"POST", "/v1/partitions/{}/reseed", administration, "timeout_ms", replace_state},
   {"POST", "/v1/partitions/{}/preferred-leader", administration, "node zone timeout_ms", prefer},
   {"POST", "/v1/preferred-leader", administration, "node zone timeout_ms", prefer_for_all},
   {"POST", "/v1/replication-factor", administration, "factor timeout_ms", replicate_all},

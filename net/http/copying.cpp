@@ -5,6 +5,7 @@
 #include <memory>
 #include <thread>
 
+#include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
 #include "actors/common/times.hpp"
@@ -230,7 +231,8 @@ public:
   digest_stream(const http_services& services, const http_question& question)
     : copy_{services.node, services.copies, question.partition()},
       patience_{services.config.snapshot_step_timeout},
-      part_{copy_.read_state(0, part_time_max, log_index{number_in(question, "at", 0, number_max)})} {}
+      part_{copy_.read_state(0, part_time_max, log_index{number_in(question, "at", 0, number_max)})},
+      data_begin_{head_bytes + read_little_endian(part_.data.view().substr(0, head_bytes))} {}
 
   std::optional<std::string> read() {
     if (ended_)
@@ -238,19 +240,32 @@ public:
     for (auto end = std::chrono::steady_clock::now() + sign_of_life_interval; !part_.last;) {
       if (std::chrono::steady_clock::now() >= end)
         return "\n";
-      digest_.add(part_.data.view());
-      offset_ += part_.data.size();
+      add_part();
       part_ = copy_.read_state(offset_, patience_);
     }
-    digest_.add(part_.data.view());
+    add_part();
     ended_ = true;
-    return text_of({{"index", part_.index.value()}, {"digest", digest_.text()}});
+    return text_of({{"index", part_.index.value()},
+                    {"library", std::to_string(part_.library)},
+                    {"bytes", digest_.text()},
+                    {"records", std::to_string(part_.records)}});
   }
 
 private:
+  /// Size of the length of the library's state, which begins a snapshot.
+  static constexpr std::size_t head_bytes = 4;
+
+  /// Leaves the library's state out, because its results may differ between healthy replicas.
+  void add_part() {
+    auto skipped = std::min<std::uint64_t>(data_begin_ - std::min(data_begin_, offset_), part_.data.size());
+    digest_.add(part_.data.view().substr(skipped));
+    offset_ += part_.data.size();
+  }
+
   partition_copy copy_;
   const std::chrono::milliseconds patience_;
-  state_part part_; ///< Next part for the digest.
+  state_part part_;                ///< Next part for the digest.
+  const std::uint64_t data_begin_; ///< Position of the state machine's data.
   running_digest digest_;
   std::uint64_t offset_ = 0;
   bool ended_ = false;

@@ -12,7 +12,9 @@ int http_status_of(status code) noexcept {
     case status::unknown_partition:
     case status::member_not_found:
     case status::proposal_not_found: return 404;
+    case status::result_lost: return 410;
     case status::payload_too_large: return 413;
+    case status::refused: return 422;
     case status::errored: // a refusal that depends on the state
     case status::active_proposal:
     case status::partition_moved:
@@ -22,6 +24,7 @@ int http_status_of(status code) noexcept {
     case status::snapshot_required:
     case status::operation_cancelled:
     case status::session_expired:
+    case status::term_changed:
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
     case status::transfer_in_progress:
@@ -45,7 +48,7 @@ problem bad_input(std::string reason, int http) {
 }
 
 std::string_view to_string(proposal_outcome x) noexcept {
-  constexpr std::string_view names[] = {"applied", "not_applied", "unknown"};
+  constexpr std::string_view names[] = {"applied", "not_applied", "unknown", "refused"};
   return names[static_cast<std::size_t>(x)];
 }
 

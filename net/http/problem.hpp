@@ -3,7 +3,6 @@
 
 #include <string>
 
-#include "kommander/result.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander::net {

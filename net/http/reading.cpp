@@ -88,6 +88,7 @@ http_answer show_partitions(const http_services& services, const http_question&)
   return with_json({{"version", map.version.value()},
                     {"replication_factor", map.replication_factor},
                     {"format", map.format},
+                    {"machine_version", map.machine_version},
                     {"preferred_leader", to_json(map.preferred, names)},
                     {"partitions", std::move(partitions)}});
 }
@@ -151,53 +152,83 @@ http_answer show_cluster(const http_services& services, const http_question&) {
 
 // -- the log ----------------------------------------------------------------------------------------------------------
 
-std::uint32_t key_hash_in(const request_body& body) {
-  return body.has("key") ? route_key(body.text("key")) : any_key;
+/// Sets the fields that all requests for a state machine have. A path without a partition needs a key.
+template <class Request>
+Request addressed(const http_services& services, const http_question& question, Request what) {
+  const auto& body = question.body;
+  if (!question.path.empty())
+    what.partition = question.partition();
+  if (body.has("key"))
+    what.key = body.text("key");
+  what.expected_term = raft_term{body.number("expected_term", UINT64_MAX)};
+  what.timeout = body.time(services.config.proposal_timeout);
+  return what;
+}
+
+hlc_timestamp ticket_in(const request_body& body, const std::string& name) {
+  auto text = body.text(name);
+  auto ticket = parse_timestamp(text);
+  if (!ticket)
+    throw bad_input(name + " is \"" + text + "\", but must be the ticket of a proposal, for example 1700000000000.0@1");
+  return *ticket;
+}
+
+/// Adds what the log and the state machine have made of a proposal.
+void add_result(json& to, const propose_result& result) {
+  to["index"] = result.index.value();
+  to["ticket"] = to_string(result.ticket);
+  if (result.code == status::success)
+    add_payload(to, "answer", result.answer);
+  for (const auto& each : result.results) {
+    auto& added = to["results"].emplace_back(json{{"refused", each.refused}});
+    add_payload(added, each.refused ? "reason" : "answer", each.answer);
+  }
 }
 
 template <class Request>
 http_answer propose_with(const http_services& services, const http_question& question, Request what) {
-  what.timeout = question.body.time(services.config.proposal_timeout);
+  what = addressed(services, question, std::move(what));
   auto limit = what.timeout + 5s;
-  auto result = services.node.ask(std::move(what), limit);
-  return with_json({{"code", to_string(result.code)},
-                    {"outcome", to_string(outcome(result.code))},
-                    {"index", result.index.value()},
-                    {"ticket", to_string(result.ticket)},
-                    {"reason", result.reason}});
+  auto result = call_unchecked(services.node.handle(), std::move(what), limit);
+  if (!result)
+    throw problem_of(result.error());
+  if (result->code == status::success) {
+    json content{{"code", to_string(result->code)}, {"outcome", to_string(outcome(result->code))}};
+    add_result(content, *result);
+    return with_json(content);
+  }
+  auto why = problem_of(checked(*result).error());
+  if (!result->index)
+    throw why;
+  auto content = json::parse(problem_text(why));
+  add_result(content, *result);
+  return {why.http, text_of(content), "application/problem+json"};
 }
 
 http_answer propose_entries(const http_services& services, const http_question& question) {
   const auto& body = question.body;
   propose what;
-  what.partition = question.partition();
   what.type = body.text("type");
   what.payloads = body.payloads("payload");
   if (what.payloads.empty())
     throw bad_input("the entry is missing: set \"payload\" to a text, or \"payload_base64\"");
-  what.key_hash = key_hash_in(body);
   what.client = client_id{body.number("client", UINT64_MAX)};
   what.sequence = body.number("sequence", UINT64_MAX);
   what.auto_commit = body.flag("auto_commit", true);
+  if (body.has("not_before"))
+    what.not_before = ticket_in(body, "not_before");
   return propose_with(services, question, std::move(what));
 }
 
 /// Commits a manual proposal or rolls it back.
 template <class Decision>
 http_answer decide(const http_services& services, const http_question& question) {
-  auto text = question.body.text("ticket");
-  auto ticket = parse_timestamp(text);
-  if (!ticket)
-    throw bad_input("ticket is \"" + text + "\", but must be the ticket of a proposal, for example 1700000000000.0@1");
-  return propose_with(
-    services, question,
-    Decision{.partition = question.partition(), .ticket = *ticket, .key_hash = key_hash_in(question.body)});
+  return propose_with(services, question, Decision{.ticket = ticket_in(question.body, "ticket")});
 }
 
 http_answer ask_machine(const http_services& services, const http_question& question) {
   const auto& body = question.body;
-  query what;
-  what.partition = question.partition();
+  auto what = addressed(services, question, query{});
   if (auto payloads = body.payloads("payload"); payloads.size() == 1)
     what.payload = payloads.front();
   auto policy = body.text("policy", "leader");
@@ -206,14 +237,17 @@ http_answer ask_machine(const http_services& services, const http_question& ques
   what.policy = policy == "leader"  ? read_policy::leader
                 : policy == "local" ? read_policy::local
                                     : read_policy::follower;
-  what.key_hash = key_hash_in(body);
-  what.timeout = body.time(services.config.proposal_timeout);
   auto limit = what.timeout + 5s;
   auto answer = services.node.ask(std::move(what), limit);
-  json result{{"index", answer.index.value()}, {"age_ms", answer.age.count()}};
+  json result{{"index", answer.index.value()}, {"age_ms", answer.age.count()}, {"time", to_string(answer.time)}};
   add_payload(result, "answer", answer.answer);
   return with_json(result);
 }
+
+constexpr std::string_view proposal_fields = "type payload payload_base64 payloads payloads_base64 key client sequence "
+                                             "auto_commit expected_term not_before timeout_ms";
+constexpr std::string_view decision_fields = "ticket key expected_term timeout_ms";
+constexpr std::string_view query_fields = "payload payload_base64 policy key expected_term timeout_ms";
 
 constexpr http_route reading_table[] = {
   {"GET", "/", http_right::none, "", page},
@@ -229,11 +263,14 @@ constexpr http_route reading_table[] = {
   {"GET", "/v1/operations", http_right::reading, "", show_operations},
   {"GET", "/v1/settings", http_right::administration, "", show_settings},
   {"GET", "/v1/events", http_right::reading, "", nullptr},
-  {"POST", "/v1/partitions/{}/propose", http_right::reading,
-   "type payload payload_base64 payloads payloads_base64 key client sequence auto_commit timeout_ms", propose_entries},
-  {"POST", "/v1/partitions/{}/commit", http_right::reading, "ticket key timeout_ms", decide<commit_proposal>},
-  {"POST", "/v1/partitions/{}/rollback", http_right::reading, "ticket key timeout_ms", decide<rollback_proposal>},
-  {"POST", "/v1/partitions/{}/query", http_right::reading, "payload payload_base64 policy key timeout_ms", ask_machine},
+  {"POST", "/v1/propose", http_right::reading, proposal_fields, propose_entries},
+  {"POST", "/v1/commit", http_right::reading, decision_fields, decide<commit_proposal>},
+  {"POST", "/v1/rollback", http_right::reading, decision_fields, decide<rollback_proposal>},
+  {"POST", "/v1/query", http_right::reading, query_fields, ask_machine},
+  {"POST", "/v1/partitions/{}/propose", http_right::reading, proposal_fields, propose_entries},
+  {"POST", "/v1/partitions/{}/commit", http_right::reading, decision_fields, decide<commit_proposal>},
+  {"POST", "/v1/partitions/{}/rollback", http_right::reading, decision_fields, decide<rollback_proposal>},
+  {"POST", "/v1/partitions/{}/query", http_right::reading, query_fields, ask_machine},
 };
 
 } // namespace

@@ -143,8 +143,10 @@ json to_json(const membership& from) {
                       {"client_address", member.client.port != 0 ? json(to_string(member.client)) : json()},
                       {"zone", member.zone},
                       {"role", to_string(member.role)},
+                      {"read_only", member.read_only},
                       {"maintenance", member.maintenance},
                       {"format", member.format},
+                      {"machine_version", member.machine_version},
                       {"health", health_of(from, member.id)},
                       {"silent_for_ms", silence_of(from, member.id)}});
   return result;
@@ -208,6 +210,8 @@ json to_json(const partition_status& from, const member_names& names) {
           {"quarantined", from.quarantined},
           {"log_bytes", from.log_bytes},
           {"state_bytes", from.state_bytes},
+          {"machine_version", from.machine_version},
+          {"reseeding", from.reseeding},
           {"quarantine_reason", from.quarantine_reason},
           {"failure", from.failure},
           {"voters", names(from.voters)},
@@ -238,6 +242,8 @@ json to_json(const node_status& from, const member_names& names) {
   return {{"node", names(from.self.id)},
           {"address", to_string(from.self.address)},
           {"cluster_id", from.cluster_id},
+          {"machine_version", from.machine_version},
+          {"cluster_machine_version", from.cluster_machine_version},
           {"maintenance", from.maintenance},
           {"disconnected", std::move(disconnected)},
           {"refusals", from.refusals},

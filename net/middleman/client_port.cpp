@@ -138,6 +138,8 @@ result<endpoint> publish_client_port(caf::actor_system& system, const raft_actor
 
 result<raft_actor> connect(caf::actor_system& system, const endpoint& node, std::chrono::milliseconds timeout,
                            const client_security& security) {
+  if (auto allowed = cafx::may_block("connect", "use spawn_client"); !allowed)
+    return allowed.error();
   auto access = net::access_network(system);
   if (!access.ok())
     return access.error();

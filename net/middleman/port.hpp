@@ -6,7 +6,7 @@
 #include <string>
 
 #include "kommander/detail/caf_compat.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 #include "net/middleman/doorman.hpp"
 

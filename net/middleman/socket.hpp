@@ -2,7 +2,7 @@
 /// `own_address`.
 #pragma once
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 #include "net/discovery/resolve.hpp"
 #include "net/middleman/socket_limits.hpp"

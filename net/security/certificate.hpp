@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 #include "net/security/openssl.hpp"
 

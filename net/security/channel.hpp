@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 
 namespace kommander::net {

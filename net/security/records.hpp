@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "net/security/channel.hpp"
 #include "net/security/keys.hpp"
 

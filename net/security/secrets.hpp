@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "kommander/config.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander::net {
 

@@ -25,6 +25,7 @@ state_machine::behavior_type counter(state_machine::pointer, bool holds) {
   };
   return {
     [=](const apply_entries& x) { return take(x.entries); },
+    no_queries,
   };
 }
 

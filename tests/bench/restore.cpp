@@ -61,6 +61,7 @@ state_machine::behavior_type counter(state_machine::pointer, std::shared_ptr<cou
   };
   return {
     [=](const apply_entries& x) { return count(x.entries); },
+    no_queries,
   };
 }
 

@@ -94,7 +94,9 @@ divisible_state_machine::behavior_type keys(divisible_state_machine::stateful_po
                                             std::shared_ptr<key_counts> counts) {
   return {
     [=](const apply_entries& x) { return take(cafx::state(self), *counts, x.partition, x.entries); },
-    [](const get_durable_index&) { return durable_state{}; },
+    [](const get_durable_index&) { return durable_state{.index = {}, .results = stored_results{}}; },
+    no_queries,
+    [](const drop_partition&) {},
     [](const export_state&) -> caf::result<state_chunk> { return caf::make_error(caf::sec::runtime_error); },
     [self](const end_export& x) { cafx::state(self).exports.erase(x.session); },
     [](const import_state&) { return import_result{}; },
@@ -196,7 +198,8 @@ bool fill(caf::scoped_actor& self, const raft_actor& node, std::uint64_t entries
     for (std::size_t i = 0; i < keys_a_proposal && next < entries; ++i, ++next)
       payloads.push_back(bytes{"key" + std::to_string(next) + "/k=" + std::string(value_bytes, 'v')});
     auto code = status::errored;
-    self->request(node, caf::infinite, propose{partition_id{1}, "put", std::move(payloads)})
+    // Before the split, any key stands for the only partition.
+    self->request(node, caf::infinite, propose{.type = "put", .payloads = std::move(payloads), .key = "any"})
       .receive([&](const propose_result& x) { code = x.code; }, [](const caf::error&) {});
     if (code != status::success)
       return false;

@@ -62,9 +62,10 @@ struct fixture {
     state_machine_factory machines = [this, held = resource(), data = resource()](partition_id) {
       return machine_handle{system.spawn([this, data]() -> state_machine::behavior_type {
         return {[this, data](const apply_entries&) {
-          handlers.note();
-          return applied{};
-        }};
+                  handlers.note();
+                  return applied{};
+                },
+                no_queries};
       })};
     };
     auto node = spawn_raft(system, settings, std::move(parts), std::move(machines));

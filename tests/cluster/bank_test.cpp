@@ -69,6 +69,7 @@ state_machine::behavior_type bank(state_machine::pointer, const std::shared_ptr<
   };
   return {
     [=](const apply_entries& x) { return take(x.entries); },
+    no_queries,
   };
 }
 
@@ -141,6 +142,7 @@ CAF_TEST(each node has a state machine of its own and a new one at each start) {
     return system.spawn([&](state_machine::pointer) -> state_machine::behavior_type {
       return {
         [&](const apply_entries&) { return ++calls, applied{}; },
+        no_queries,
       };
     });
   }};

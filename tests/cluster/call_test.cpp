@@ -3,6 +3,8 @@
 #include <caf/test/unit_test.hpp>
 
 #include <future>
+#include <latch>
+#include <thread>
 
 #include <caf/io/all.hpp>
 
@@ -24,7 +26,7 @@ struct app_config : caf::actor_system_config {
 };
 
 state_machine::behavior_type accept_all() {
-  return {[](const apply_entries&) { return applied{}; }};
+  return {[](const apply_entries&) { return applied{}; }, no_queries};
 }
 
 struct fixture {
@@ -121,6 +123,69 @@ CAF_TEST(each request is answered once and keeps the error of its receiver) {
   caf::anon_send_exit(echo, caf::exit_reason::user_shutdown);
 }
 
+CAF_TEST(functions that wait for actors are refused on the threads that all actors share) {
+  auto node = start();
+  CAF_REQUIRE(node);
+  auto port = publish_client_port(system, *node, {"127.0.0.1", 0});
+  CAF_REQUIRE(port);
+  auto refusals = [&] {
+    return int{fails_with(call(*node, get_status{}), "use `ask`")}
+           + int{fails_with(connect(system, *port, std::chrono::milliseconds{1}), "caf::detached")}
+           + int{fails_with(start(), "caf::detached")};
+  };
+  auto count_in = [&](auto run) {
+    auto counted = std::make_shared<std::promise<int>>();
+    run([=] { counted->set_value(refusals()); });
+    return counted->get_future().get();
+  };
+  auto at_start = [&](auto work) { system.spawn([=](caf::event_based_actor*) { work(); }); };
+  auto in_handler = [&](auto work) {
+    caf::anon_send(system.spawn([=]() -> caf::behavior { return {[=](const get_metrics&) { work(); }}; }),
+                   get_metrics{});
+  };
+  auto in_network = [&](auto work) { system.middleman().backend().post(work); };
+  auto detached = [&](auto work) { system.spawn<caf::detached>([=](caf::event_based_actor*) { work(); }); };
+  auto blocking = [&](auto work) { system.spawn([=](caf::blocking_actor*) { work(); }); };
+  std::thread child; // it inherits the name of the scheduler's thread
+  std::promise<void> spawned;
+  auto in_child = [&](auto work) {
+    at_start([&, work] {
+      child = std::thread{work};
+      spawned.set_value();
+    });
+  };
+  for (auto i = 0; i < 8; ++i)
+    CAF_CHECK(count_in(at_start) == 3);
+  CAF_CHECK(count_in(in_handler) == 3);
+  CAF_CHECK(count_in(in_network) == 3);
+  CAF_CHECK(count_in(detached) == 0);
+  CAF_CHECK(count_in(blocking) == 0);
+  CAF_CHECK(count_in(in_child) == 0);
+  spawned.get_future().wait();
+  child.join();
+  CAF_CHECK(call(*node, stop{}));
+}
+
+CAF_TEST(a timeout holds while all threads of the scheduler are blocked) {
+  auto node = start();
+  CAF_REQUIRE(node && call(*node, propose{p, "T", "x"}));
+  auto threads = std::max(2u, std::thread::hardware_concurrency()); // as `setup` configures it
+  auto blocked = std::make_shared<std::latch>(threads);
+  std::promise<void> release;
+  for (auto released = release.get_future().share(); threads > 0; --threads)
+    system.spawn([=](caf::event_based_actor*) {
+      blocked->count_down();
+      released.wait();
+    });
+  blocked->wait();
+  auto limited = call(*node, get_status{}, std::chrono::milliseconds{1});
+  CAF_CHECK(!limited && limited.error().code == status::proposal_timeout);
+  CAF_CHECK(fails_with(call(*node, wait_for_leader{p, {}, std::chrono::milliseconds{1}}), "scheduler are blocked"));
+  release.set_value(); // the late answers must not reach the variables of the callers
+  CAF_CHECK(call(*node, get_status{}));
+  CAF_CHECK(call(*node, stop{}));
+}
+
 CAF_TEST(errors have the outcome of their status) {
   CAF_CHECK(outcome(error_of({status::proposal_timeout, "late"})) == proposal_outcome::unknown);
   CAF_CHECK(outcome(error_of({status::payload_too_large, "large"})) == proposal_outcome::not_applied);
@@ -180,12 +245,26 @@ CAF_TEST(the metrics have the time in the syncs of the default log) {
   call(*node, stop{});
 }
 
-CAF_TEST(a batch fails if none of its entries succeeds) {
-  auto entry_with = [](status code) { return propose_result{code, {}, {}, {}, {}}; };
-  auto full = entry_with(status::proposal_queue_full);
-  CAF_CHECK(checked(propose_batch_result{{full, entry_with(status::success)}}));
-  CAF_CHECK(fails_with(checked(propose_batch_result{{full, full}}), "proposal_queue_full"));
-  CAF_CHECK(fails_with(checked(propose_batch_result{{full, entry_with(status::proposal_timeout), full}}), "timeout"));
+CAF_TEST(a batch fails unless all its entries succeed and its status tells the truth about a retry) {
+  auto code_of = [](const std::vector<status>& codes) {
+    propose_batch_result batch;
+    for (auto code : codes)
+      batch.results.push_back({code, {}, {}, {}, {}});
+    auto answer = checked(batch);
+    return answer ? status::success : answer.error().code;
+  };
+  constexpr auto full = status::proposal_queue_full;
+  CAF_CHECK_EQUAL(code_of({}), status::success);
+  CAF_CHECK((code_of({status::success, status::success}) == status::success));
+  CAF_CHECK((code_of({full, status::invalid_argument}) == full));
+  CAF_CHECK((code_of({status::success, status::refused}) == status::refused));
+  CAF_CHECK((code_of({status::refused, status::result_lost}) == status::result_lost));
+  CAF_CHECK((code_of({full, status::proposal_timeout, status::success}) == status::proposal_timeout));
+  for (auto committed : {status::success, status::refused, status::result_lost})
+    CAF_CHECK((code_of({full, committed}) == status::partly_applied));
+  CAF_CHECK(outcome(status::partly_applied) == proposal_outcome::unknown);
+  propose_result failed{full, {}, {}, {}, {}};
+  CAF_CHECK((fails_with(checked(propose_batch_result{{failed, failed}}), "proposal_queue_full")));
 }
 
 CAF_TEST(a client needs only an address and tells why it cannot use a node) {

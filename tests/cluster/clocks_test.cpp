@@ -5,7 +5,10 @@
 
 #include <atomic>
 #include <ctime>
+#include <random>
+#include <thread>
 
+#include "kommander/encoding.hpp"
 #include "tests/cluster/test.hpp"
 
 #define CAF_SUITE cluster_clocks
@@ -70,6 +73,90 @@ struct clocked_cluster : virtual_cluster {
   }
 };
 
+hlc_timestamp later_by(const hlc_timestamp& time, std::chrono::milliseconds more) {
+  return {time.time + (static_cast<std::uint64_t>(more.count()) << hlc_timestamp::counter_bits), time.node};
+}
+
+/// Answers each entry with its steady time.
+state_machine::behavior_type time_teller() {
+  return {[](const apply_entries& committed) {
+            return apply_each(committed, [](const entry& next) { return encode(next.steady_time); });
+          },
+          no_queries};
+}
+
+/// Cluster that notes the times of its entries, between faults.
+struct timed_cluster : testing::cluster {
+  struct reading {
+    std::chrono::milliseconds sent, answered; ///< Real time before and after the entry.
+    duration steady, hybrid;
+  };
+
+  explicit timed_cluster(std::uint64_t seed)
+    : cluster{[](caf::actor_system& in, std::size_t) { return in.spawn(time_teller); },
+              {.partitions = 2, .seed = seed}},
+      random{seed} {
+    start_all();
+  }
+
+  ~timed_cluster() override {
+    seconds_ahead = 0;
+  }
+
+  duration read() {
+    for (;;) {
+      auto leader = leader_of(p);
+      auto sent = now();
+      if (auto found = call(leader, kommander::propose{p, "read", "x"})) {
+        readings.push_back({sent, now() + 1ms, decode<duration>(found->answer).value(),
+                            std::chrono::milliseconds{found->ticket.milliseconds()}});
+        return readings.back().steady;
+      }
+    }
+  }
+
+  void make_trouble() {
+    std::size_t some = 1 + random() % 3;
+    auto pause = std::chrono::milliseconds{random() % 20'000};
+    auto clock = call(some, get_clock{}).value();
+    switch (random() % 8) {
+      case 0: seconds_ahead = static_cast<long long>(random() % 200'000) - 50'000; break;
+      case 1: CAF_REQUIRE(clock.advance(later_by(clock.now(), 50min))); break;
+      case 2:
+        call(some, kommander::propose{
+                     .partition = partition_id{2}, .payloads = "x", .not_before = later_by(clock.now(), 50min)});
+        break;
+      case 3: crash(leader_of(p)); break;
+      case 4: // it appends an entry that the next leader may or may not have
+        some = leader_of(p);
+        propose_later(some, p, "doubtful", "x");
+        scheduler.run_for(std::chrono::milliseconds{random() % 3});
+        isolate(some);
+        break;
+      case 5: call(some, transfer_leadership{p, node_id{some}}); break;
+      case 6: isolate(some); break;
+      default:
+        for (auto number : up())
+          crash(number);
+    }
+    scheduler.run_for(pause);
+    heal();
+    start_all();
+  }
+
+  /// True if this time has advanced by more than the real time between two entries.
+  [[nodiscard]] bool runs_ahead(duration reading::*time) const {
+    for (auto first = readings.begin(); first != readings.end(); ++first)
+      for (auto next = first; next != readings.end(); ++next)
+        if ((*next).*time - (*first).*time > next->answered - first->sent)
+          return true;
+    return false;
+  }
+
+  std::mt19937_64 random;
+  std::vector<reading> readings;
+};
+
 } // namespace
 
 CAF_TEST(the wall clock of this program can be set) {
@@ -119,4 +206,93 @@ CAF_TEST(limits hold behind a log that is a year ahead of all wall clocks) {
   CAF_CHECK(cluster.once(8, 1).code == status::success);
   CAF_CHECK(cluster.once(7, 2).code == status::session_expired); // the normal limit of one hour
   cluster.check_replicas();
+}
+
+CAF_TEST(the steady time never runs ahead although clocks jump and nodes fail) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAF_MESSAGE("seed " << seed);
+    timed_cluster cluster{seed};
+    for (auto round = 0; round < 30; ++round) {
+      cluster.make_trouble();
+      if (cluster.random() % 3 != 0)
+        cluster.read();
+    }
+    CAF_CHECK(!cluster.runs_ahead(&timed_cluster::reading::steady));
+    CAF_CHECK(cluster.runs_ahead(&timed_cluster::reading::hybrid)); // so the faults would end a lease by the tickets
+    CAF_CHECK(std::ranges::is_sorted(cluster.readings, {}, &timed_cluster::reading::steady));
+    auto before = cluster.read();
+    cluster.scheduler.run_for(1min);
+    CAF_CHECK(cluster.read() - before >= 1min);
+  }
+}
+
+CAF_TEST(idle time counts through a failover and time without a leader does not ) {
+  timed_cluster cluster{1};
+  auto before = cluster.read();
+  cluster.scheduler.run_for(10min);
+  auto first = cluster.leader_of(p);
+  cluster.crash(first);
+  auto idle = cluster.read();
+  CAF_CHECK(idle - before > 10min - 1s);
+  cluster.scheduler.run_for(1min);
+  for (auto number : cluster.up())
+    cluster.isolate(number);
+  cluster.scheduler.run_for(10min);
+  cluster.heal();
+  CAF_CHECK(cluster.read() - idle < 2min);
+}
+
+CAF_TEST(no jump of the tickets ends a manual proposal or a session) {
+  clocked_cluster cluster;
+  CAF_REQUIRE(cluster.manual(10min).code == status::success);
+  auto first = cluster.once(7, 1);
+  seconds_ahead = year;
+  cluster.restart_all();
+  CAF_CHECK(cluster.once(8, 1).ticket > later_by(first.ticket, 24h));
+  cluster.scheduler.run_for(9min);
+  CAF_CHECK_EQUAL(cluster.open_tickets(), 1u);
+  CAF_CHECK(cluster.once(7, 1).ticket == first.ticket);
+  CAF_CHECK(cluster.once(7, 2).code == status::success);
+  cluster.scheduler.run_for(61s);
+  CAF_CHECK_EQUAL(cluster.open_tickets(), 0u);
+}
+
+CAF_TEST(a time that is far ahead is refused and moves no clock) {
+  clocked_cluster cluster;
+  auto leader = cluster.leader_of(p);
+  auto clock = cluster.call(leader, get_clock{}).value();
+  auto before = clock.now();
+  kommander::propose request{p, "late", "x"};
+  for (auto wrong : {later_by(before, 2h), hlc_timestamp{UINT64_MAX, 1}}) {
+    request.not_before = wrong;
+    auto refused = cluster.call(leader % 3 + 1, request);
+    CAF_CHECK(refused.error().code == status::invalid_argument);
+    CAF_CHECK(refused.error().message.find("check the wall clocks") != std::string::npos);
+    CAF_CHECK(clock.advance(wrong).error().code == status::invalid_argument);
+  }
+  CAF_CHECK(clock.now() < later_by(before, 1min));
+  request.not_before = later_by(before, 59min);
+  CAF_CHECK(cluster.call(leader % 3 + 1, request).value().ticket > request.not_before);
+  CAF_CHECK(clock.now() > request.not_before);
+  CAF_CHECK(!hybrid_clock{}.advance(before));
+}
+
+CAF_TEST(threads get unique timestamps from the clock of a node) {
+  clocked_cluster cluster;
+  auto clock = cluster.call(1, get_clock{}).value();
+  cluster.crash(1); // the clock outlives its node
+  std::vector<std::vector<hlc_timestamp>> taken(4);
+  std::vector<std::thread> threads;
+  for (auto& own : taken)
+    threads.emplace_back([&clock, &own] {
+      while (own.size() < 10'000 && clock.advance(clock.now()))
+        own.push_back(clock.now());
+    });
+  std::set<hlc_timestamp> all;
+  for (std::size_t i = 0; i < threads.size(); ++i) {
+    threads[i].join();
+    CAF_CHECK(std::ranges::is_sorted(taken[i]));
+    all.insert(taken[i].begin(), taken[i].end());
+  }
+  CAF_CHECK_EQUAL(all.size(), 40'000u);
 }

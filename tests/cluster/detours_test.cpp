@@ -8,7 +8,9 @@
 
 using namespace kommander;
 using namespace std::chrono_literals;
+using cluster_test::add_word;
 using cluster_test::word_cluster;
+using cluster_test::word_entry;
 
 namespace {
 
@@ -37,8 +39,8 @@ CAF_TEST(a node that is cut off only from the leader sends its requests through 
   separate(x, leader, far);
   std::string words;
   for (auto round = 0; round < 2; ++round) { // while it still knows the leader, and after its election timeout
-    CAF_CHECK_EQUAL(x.answer(far, propose{p, "a", "x"}).reason, "");
-    CAF_CHECK(x.answer(far, propose_batch{p, {{"a", bytes{"y"}}}}).results.at(0).index);
+    CAF_CHECK_EQUAL(x.answer(far, add_word("a", "x")).reason, "");
+    CAF_CHECK(x.answer(far, propose_batch{p, {word_entry("a", "y")}}).results.at(0).index);
     words += "x y ";
     CAF_CHECK_EQUAL(words_at(x, far), words);
     CAF_CHECK_EQUAL(words_at(x, far, read_policy::follower), words);
@@ -58,7 +60,7 @@ CAF_TEST(a node finds the only third node that reaches the leader) {
   separate(x, others[0], leader);
   separate(x, others[0], others[1]);
   separate(x, others[2], leader);
-  CAF_CHECK_EQUAL(x.answer(others[0], propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(others[0], add_word("a", "x")).reason, "");
   CAF_CHECK_EQUAL(words_at(x, others[0]), "x ");
 }
 
@@ -84,7 +86,7 @@ CAF_TEST(a node that has repeated a request does not hide that its first attempt
   x.network->lose([=](const raft_message& message) {
     return message.to == node_id{asker} && std::holds_alternative<node_answer>(message.body);
   });
-  propose once{.partition = p, .type = "a", .payloads = "x", .client = client_id{7}, .sequence = 1};
+  propose once{.partition = p, .type = "a", .payloads = "x", .key = "a", .client = client_id{7}, .sequence = 1};
   auto answer = x.ask<propose_result>(x.node(asker), once);
   x.wait_until([&] { return words_at(x, leader) == "x "; }, "the word is applied");
   CAF_CHECK_EQUAL(x.answer(leader, close_session(p, client_id{7}, 2)).reason, "");

@@ -107,7 +107,7 @@ CAF_TEST(a node joins through a contact that it finds later and reports its prog
   CAF_CHECK(joined.code == status::success);
   CAF_CHECK(x.roster_of(*node).find(node_id{4})->role == member_role::voter);
   x.scheduler.run_for(1s);
-  CAF_CHECK((log->back() == join_progress{join_phase::voter, 0, 0, {}}));
+  CAF_CHECK((log->back() == join_progress{join_phase::joined, 0, 0, {}}));
   auto is_close = [](const join_progress& y) {
     return y.phase == join_phase::catching_up && y.caught_up == 3 && y.partitions == 3;
   };

@@ -5,6 +5,7 @@
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
+using cluster_test::add_word;
 
 namespace {
 
@@ -15,7 +16,7 @@ template <class Request>
 void check_writes_beside(cluster_test::word_cluster& x, const Request& other, const std::string& name) {
   auto node = x.node(x.leader_of(p));
   for (auto round = 0; round < 40; ++round) {
-    auto written = x.ask<propose_result>(node, propose{p, "key", "word"});
+    auto written = x.ask<propose_result>(node, add_word("key", "word"));
     for (auto i = 0; i < round; ++i)
       x.scheduler.step();
     x.ask<answer_of<Request>>(node, other);
@@ -38,7 +39,7 @@ CAF_TEST(a write beside each kind of request completes without a tick) {
     check_writes_beside(x, query{p, bytes{"key"}, unknown}, "an invalid query");
     check_writes_beside(x, read_barrier{p}, "a read barrier");
     check_writes_beside(x, read_barrier{p, unknown}, "an invalid read barrier");
-    check_writes_beside(x, propose{p, std::string(256, 't'), "word"}, "an invalid proposal");
+    check_writes_beside(x, add_word(std::string(256, 't'), "word"), "an invalid proposal");
     check_writes_beside(x, propose_batch{p, {}}, "an empty batch");
     check_writes_beside(x, commit_proposal{p, ticket}, "a commit");
     check_writes_beside(x, rollback_proposal{p, ticket}, "a rollback");
@@ -49,6 +50,6 @@ CAF_TEST(a write beside each kind of request completes without a tick) {
     check_writes_beside(x, release{p, {}}, "an invalid release");
     check_writes_beside(x, transfer_leadership{p, node_id{9}}, "a transfer to an unknown node");
     auto before = x.now();
-    CAF_CHECK(x.at_leader(propose{p, "key", "last"}).code == status::success && x.now() == before);
+    CAF_CHECK(x.at_leader(add_word("key", "last")).code == status::success && x.now() == before);
   }
 }

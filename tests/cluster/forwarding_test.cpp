@@ -10,7 +10,9 @@
 
 using namespace kommander;
 using namespace std::chrono_literals;
+using cluster_test::add_word;
 using cluster_test::word_cluster;
+using cluster_test::word_entry;
 
 namespace {
 
@@ -27,11 +29,11 @@ void three_replicas(raft_config& config) {
 }
 
 propose word_for(const std::string& key, const std::string& word) {
-  return {.type = key, .payloads = word, .key_hash = route_key(key)};
+  return {.type = key, .payloads = word, .key = key};
 }
 
 std::string words_by_key(word_cluster& x, std::size_t number, const std::string& key) {
-  auto answer = x.call(number, query{.payload = bytes::copy(key), .key_hash = route_key(key)});
+  auto answer = x.call(number, query{.payload = bytes::copy(key), .key = key});
   return answer ? std::string{answer->answer.view()} : answer.error().message;
 }
 
@@ -46,13 +48,13 @@ bool fails_with(const result<Answer>& answer, status code, const std::string& wo
 CAF_TEST(each node takes each request of an application) {
   word_cluster x;
   for (std::size_t i = 1; i <= 3; ++i) {
-    auto one = x.answer(i, propose{p, "a", std::to_string(i)});
+    auto one = x.answer(i, add_word("a", std::to_string(i)));
     CAF_CHECK_EQUAL(one.reason, "");
     CAF_CHECK(one.index && one.ticket.time != 0);
-    auto many = x.answer(i, propose_batch{p, {{"b", bytes{"x"}}, {"b", bytes{"y"}}}});
+    auto many = x.answer(i, propose_batch{p, {word_entry("b", "x"), word_entry("b", "y")}});
     CAF_REQUIRE_EQUAL(many.results.size(), 2u);
     CAF_CHECK(many.results[0].code == status::success && many.results[1].index > many.results[0].index);
-    propose manual{p, "c", "z"};
+    auto manual = add_word("c", "z");
     manual.auto_commit = false;
     auto open = x.answer(i, manual);
     CAF_CHECK(x.answer(i % 3 + 1, commit_proposal{p, open.ticket}).code == status::success);
@@ -69,14 +71,14 @@ CAF_TEST(each node takes each request of an application) {
 CAF_TEST(the answer names the leader) {
   word_cluster x;
   auto leads = x.leader_of(p);
-  auto answer = x.answer(x.follower(), propose{p, "a", "x"});
+  auto answer = x.answer(x.follower(), add_word("a", "x"));
   CAF_CHECK_EQUAL(answer.leader.name, "n" + std::to_string(leads));
   CAF_CHECK_EQUAL(answer.leader.address.port, 7000 + leads);
 }
 
 CAF_TEST(without forwarding only the leader answers) {
   word_cluster x;
-  propose here{p, "a", "x"};
+  auto here = add_word("a", "x");
   here.forward = false;
   CAF_CHECK(x.answer(x.follower(), here).code == status::node_is_not_leader);
   CAF_CHECK(x.answer(x.leader_of(p), here).code == status::success);
@@ -89,7 +91,7 @@ CAF_TEST(a request waits for the next leader) {
   word_cluster x;
   auto follower = x.follower();
   x.crash(x.leader_of(p));
-  CAF_CHECK_EQUAL(x.answer(follower, propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(follower, add_word("a", "x")).reason, "");
   CAF_CHECK_EQUAL(words_of(x, follower, "a"), "x ");
 }
 
@@ -103,7 +105,7 @@ CAF_TEST(a request at each node reaches the next leader soon) {
     auto begun = x.now();
     std::vector<testing::pending_ptr<propose_result>> written;
     for (auto i : x.up())
-      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+      written.push_back(x.ask<propose_result>(x.node(i), add_word("a", ".")));
     x.leader_of(p);
     auto elected = x.now();
     for (const auto& each : written)
@@ -121,7 +123,7 @@ CAF_TEST(a request at a node without a replica reaches the next leader soon) {
     auto victim = x.leader_of(p);
     std::vector<std::size_t> outside;
     for (auto i : x.up())
-      if (x.answer(i, propose{p, "a", "."}).reason.empty()
+      if (x.answer(i, add_word("a", ".")).reason.empty()
           && x.await(x.ask<leader_result>(x.node(i), get_leader{p})).code == status::not_hosted)
         outside.push_back(i);
     CAF_REQUIRE_EQUAL(outside.size(), 2u);
@@ -131,7 +133,7 @@ CAF_TEST(a request at a node without a replica reaches the next leader soon) {
       x.stop(victim);
     std::vector<testing::pending_ptr<propose_result>> written;
     for (auto i : outside)
-      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+      written.push_back(x.ask<propose_result>(x.node(i), add_word("a", ".")));
     auto leader = x.leader_of(p);
     auto elected = x.now();
     for (const auto& each : written)
@@ -145,13 +147,13 @@ CAF_TEST(a node without a replica finds the successor of a frozen leader that is
   word_cluster x{{.nodes = 5, .adjust = three_replicas}};
   node_id frozen{x.leader_of(p)};
   for (auto i : x.up())
-    CAF_REQUIRE_EQUAL(x.answer(i, propose{p, "a", "."}).reason, "");
+    CAF_REQUIRE_EQUAL(x.answer(i, add_word("a", ".")).reason, "");
   x.network->lose([=](const raft_message& message) { return message.from == frozen || message.to == frozen; });
   auto begun = x.now();
   std::vector<testing::pending_ptr<propose_result>> written;
   for (auto i : x.up())
     if (node_id{i} != frozen)
-      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+      written.push_back(x.ask<propose_result>(x.node(i), add_word("a", ".")));
   for (const auto& each : written)
     CAF_CHECK_EQUAL(x.await(each).reason, "");
   CAF_CHECK(x.now() - begun < 3s); // virtual time; the request to the frozen node ends after 10 s
@@ -167,7 +169,7 @@ CAF_TEST(requests without a session are not sent to a leader without a connectio
   std::vector<testing::pending_ptr<propose_result>> written;
   for (auto i : x.up())
     for (auto each = 0; each < 3; ++each)
-      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+      written.push_back(x.ask<propose_result>(x.node(i), add_word("a", ".")));
   for (const auto& each : written)
     CAF_CHECK_EQUAL(x.await(each).reason, "");
   CAF_CHECK_EQUAL(words_of(x, x.leader_of(p), "a").size(), 12u * 2);
@@ -180,7 +182,7 @@ CAF_TEST(a request reaches the next leader while leadership moves) {
     auto moved = x.ask<operation_result>(x.node(leads), transfer_leadership{p, {}});
     std::vector<testing::pending_ptr<propose_result>> written;
     for (std::size_t i = 1; i <= 3; ++i)
-      written.push_back(x.ask<propose_result>(x.node(i), propose{p, "a", "."}));
+      written.push_back(x.ask<propose_result>(x.node(i), add_word("a", ".")));
     for (const auto& each : written)
       CAF_CHECK_EQUAL(x.await(each).reason, "");
     x.await(moved);
@@ -198,7 +200,7 @@ CAF_TEST(a proposal with a lost answer is applied once even if its partition has
   x.network->lose([=](const raft_message& message) {
     return message.to == node_id{asker} && std::holds_alternative<node_answer>(message.body);
   });
-  propose order{p, "a", "x"};
+  auto order = add_word("a", "x");
   order.expected_generation = generation{1};
   order.timeout = 60s;
   auto answer = x.ask<propose_result>(x.node(asker), order);
@@ -214,7 +216,7 @@ CAF_TEST(a request ends after its own time) {
   auto alone = x.follower();
   x.network->isolate(node_id{alone});
   x.scheduler.run_for(5s);
-  propose short_one{p, "a", "x"};
+  auto short_one = add_word("a", "x");
   short_one.timeout = 100ms;
   auto answer = x.ask<propose_result>(x.node(alone), short_one);
   x.scheduler.run_for(200ms);
@@ -244,8 +246,8 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
     for (std::uint64_t i = 1; i <= 60; ++i) {
       auto word = std::to_string(i);
       auto to = x.node(i % 3 + 1);
-      plain["p" + word] = x.ask<propose_result>(to, propose{p, "words", "p" + word});
-      propose safe{p, "words", "s" + word};
+      plain["p" + word] = x.ask<propose_result>(to, add_word("words", "p" + word));
+      auto safe = add_word("words", "s" + word);
       safe.client = client_id{1000 + i};
       safe.sequence = 1;
       retried["s" + word] = x.ask<propose_result>(to, safe);
@@ -273,7 +275,7 @@ CAF_TEST(no word is lost or applied twice over a network with faults) {
 CAF_TEST(a forwarded request tells why the node has no cluster) {
   testing::cluster nodes{word_cluster::make};
   CAF_REQUIRE(nodes.start(1).ok());
-  auto early = nodes.call(1, propose{p, "a", "x"});
+  auto early = nodes.call(1, add_word("a", "x"));
   CAF_REQUIRE(!early);
   CAF_CHECK_NOT_EQUAL(early.error().message.find("partition map"), std::string::npos);
 }
@@ -291,7 +293,7 @@ CAF_TEST(errors name a removed member) {
 
 CAF_TEST(a negative timeout and the status of an unknown partition are errors) {
   word_cluster x;
-  propose impatient{p, "a", "x"};
+  auto impatient = add_word("a", "x");
   impatient.timeout = -1ms;
   for (std::size_t i = 1; i <= 3; ++i)
     CAF_CHECK(x.answer(i, impatient).code == status::invalid_argument);
@@ -307,7 +309,7 @@ CAF_TEST(a node with a failed replica passes queries on) {
   word_cluster x{options};
   auto broken = x.follower();
   fail_writes(*disks.at(broken), 0, "the disk is broken");
-  CAF_CHECK(x.call(x.leader_of(p), propose{p, "a", "x"}).ok());
+  CAF_CHECK(x.call(x.leader_of(p), add_word("a", "x")).ok());
   x.wait_until([&] { return !x.call(broken, get_partition_status{p})->failure.empty(); }, "the replica fails");
   CAF_CHECK_EQUAL(words_of(x, broken, "a"), "x ");
 }
@@ -315,16 +317,16 @@ CAF_TEST(a node with a failed replica passes queries on) {
 CAF_TEST(the reason of a refusal reaches each attempt and each kind of proposal) {
   word_cluster x;
   const std::string reason = "the word is forbidden";
-  CAF_CHECK_EQUAL(x.answer(1, propose{p, "a", {bytes{"forbidden"}, bytes{"x"}}}).reason, reason);
-  auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false})->ticket;
-  propose once{.partition = p, .payloads = "forbidden", .client = client_id{7}, .sequence = 1};
+  CAF_CHECK(fails_with(x.call(1, add_word("a", {bytes{"forbidden"}, bytes{"x"}})), status::refused, reason));
+  auto ticket = x.call(1, propose{.partition = p, .payloads = "forbidden", .auto_commit = false, .key = ""})->ticket;
+  propose once{.partition = p, .payloads = "forbidden", .key = "", .client = client_id{7}, .sequence = 1};
   for (auto attempt = 0; attempt < 3; ++attempt) {
     if (attempt == 2)
       x.crash(x.leader_of(p));
-    CAF_CHECK_EQUAL(x.answer(x.follower(), once).reason, reason);
-    CAF_CHECK_EQUAL(x.answer(x.follower(), commit_proposal{p, ticket}).reason, reason);
+    CAF_CHECK(fails_with(x.call(x.follower(), once), status::refused, reason));
+    CAF_CHECK(fails_with(x.call(x.follower(), commit_proposal{p, ticket}), status::refused, reason));
   }
-  CAF_CHECK_EQUAL(x.answer(x.follower(), propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(x.follower(), add_word("a", "x")).reason, "");
 }
 
 // -- requests with only a key -----------------------------------------------------------------------------------------
@@ -332,18 +334,17 @@ CAF_TEST(the reason of a refusal reaches each attempt and each kind of proposal)
 CAF_TEST(a key selects the partition of each kind of request) {
   word_cluster x{{.partitions = 4}};
   for (std::string key : {"a", "b", "c", "d", "e", "f"}) {
-    auto key_hash = route_key(key);
-    auto owner = x.call(1, get_partition_map{})->route(key_hash)->id;
+    auto owner = x.call(1, get_partition_map{})->route(route_key(key))->id;
     CAF_CHECK(x.call(1, word_for(key, "1")));
-    CAF_CHECK(x.call(2, propose_batch{.entries = {{.type = key, .payload = bytes{"2"}, .key_hash = key_hash}}}));
+    CAF_CHECK(x.call(2, propose_batch{.entries = {{.type = key, .payload = bytes{"2"}, .key = key}}}));
     auto manual = word_for(key, "3");
     manual.auto_commit = false;
     manual.forward = false;
     auto ticket = x.call(x.leader_of(owner), manual)->ticket;
-    auto last = x.call(3, commit_proposal{.ticket = ticket, .key_hash = key_hash})->index;
+    auto last = x.call(3, commit_proposal{.ticket = ticket, .key = key})->index;
     CAF_CHECK(x.call(1, query{owner, bytes::copy(key)})->answer.view() == "1 2 3 ");
     CAF_CHECK_EQUAL(words_by_key(x, 2, key), "1 2 3 ");
-    CAF_CHECK(x.call(3, read_barrier{.key_hash = key_hash})->index == last);
+    CAF_CHECK(x.call(3, read_barrier{.key = key})->index == last);
   }
 }
 
@@ -362,8 +363,8 @@ CAF_TEST(a key without an owner and an invalid key hash are refused) {
   word_cluster x;
   CAF_REQUIRE(x.call(1, remove_partition{p, true}));
   CAF_CHECK(fails_with(x.call(1, word_for("a", "x")), status::unknown_partition, "no partition owns"));
-  CAF_CHECK(
-    fails_with(x.call(1, query{.payload = {}, .key_hash = key_hash_max + 1}), status::invalid_argument, "route_key"));
+  CAF_CHECK(fails_with(x.call(1, query{.payload = {}, .key = request_key::of_hash(key_hash_max + 1)}),
+                       status::invalid_argument, "route_key"));
   CAF_CHECK(fails_with(x.call(1, remove_partition{}), status::invalid_argument, "partition 0 has the partition map"));
 }
 
@@ -408,7 +409,8 @@ CAF_TEST(a proposal with a lost answer does not follow a key that moves without 
   order.timeout = 60s;
   auto answer = x.ask<propose_result>(x.node(asker), order);
   x.wait_until([&] { return words_of(x, leads, "a") == "x "; }, "the word is applied");
-  CAF_REQUIRE(x.call(leads, split_partition{.source = p, .boundary = order.key_hash, .application_moves_data = true}));
+  CAF_REQUIRE(
+    x.call(leads, split_partition{.source = p, .boundary = order.key.hash(), .application_moves_data = true}));
   x.scheduler.run_for(5s);
   x.lose<>();
   CAF_CHECK(outcome(x.await(answer).code) != proposal_outcome::not_applied);
@@ -419,7 +421,7 @@ CAF_TEST(a proposal with a lost answer does not follow a key that moves without 
 
 CAF_TEST(a read barrier at a follower asks the leader unless it must not ) {
   word_cluster x;
-  auto written = x.call(x.leader_of(p), propose{p, "a", "x"});
+  auto written = x.call(x.leader_of(p), add_word("a", "x"));
   CAF_CHECK(x.call(x.follower(), read_barrier{.partition = p, .timeout = 5s})->index >= written->index);
   CAF_CHECK(fails_with(x.call(x.follower(), read_barrier{.partition = p, .forward = false}), status::node_is_not_leader,
                        written->leader.name + " leads it"));
@@ -434,7 +436,7 @@ CAF_TEST(requests without forwarding and transfers end after their own time) {
     request.timeout = 40ms;
     return fails_with(x.call(leads, request), status::proposal_timeout, "within 40 ms");
   };
-  CAF_CHECK(is_late(propose{.partition = p, .type = "a", .payloads = "x", .forward = false}));
+  CAF_CHECK(is_late(propose{.partition = p, .type = "a", .payloads = "x", .key = "a", .forward = false}));
   CAF_CHECK(is_late(read_barrier{p}));
   CAF_CHECK(is_late(transfer_leadership{p, target}));
 }
@@ -460,27 +462,29 @@ CAF_TEST(each node tells by name when it last heard each peer) {
   CAF_CHECK(peers[0].node.name == "n2" && peers[0].heard && !peers[0].suspected
             && peers[0].silent_for < 5s); // virtual time
   CAF_CHECK(peers[1].node.name == "n3" && peers[1].heard && peers[1].suspected && peers[1].silent_for >= 20s);
-  CAF_CHECK(!x.call(3, propose{p, "a", "x"}));
+  CAF_CHECK(!x.call(3, add_word("a", "x")));
   CAF_CHECK_NOT_EQUAL(x.call(3, get_metrics{})->text.find("\nkommander_unanswered_forwards_total 1\n"),
                       std::string::npos);
 }
 
-CAF_TEST(long reasons do not turn an applied batch into a refused one) {
+CAF_TEST(long reasons do not hide the result of the other entries in a batch) {
   word_cluster x{{.adjust = [](raft_config& config) { config.proposal_queue_entries_max = 8000; }}};
-  propose_batch batch{p, {{"a", bytes{"good"}}}};
-  batch.entries.resize(6000, {"a", bytes{"forbidden" + std::string(1100, '!')}});
+  propose_batch batch{p, {word_entry("a", "good")}};
+  batch.entries.resize(6000, word_entry("a", "forbidden" + std::string(1100, '!')));
   for (auto number : {x.leader_of(p), x.follower()}) {
     auto results = x.answer(number, batch).results;
     CAF_CHECK(results.front().code == status::success && results.front().reason.empty());
-    CAF_CHECK(results.back().code == status::success && results.back().reason.starts_with("the word is forbidden"));
-    CAF_CHECK_LESS_OR_EQUAL(results.back().reason.size(), 1024u);
+    CAF_CHECK(results[4096].code == status::refused && results[4096].reason.starts_with("the word is forbidden"));
+    CAF_CHECK_LESS_OR_EQUAL(results[4096].reason.size(), 1024u);
+    CAF_CHECK(results[4097].code == status::result_lost && results.back().code == status::result_lost
+              && results.back().index);
   }
   CAF_CHECK_EQUAL(words_of(x, 1, "a"), "good good ");
 }
 
 CAF_TEST(an answer has the same limit at each node) {
   word_cluster x;
-  auto add = [&](std::size_t size) { CAF_REQUIRE(x.call(1, propose{p, "a", std::string(size - 1, 'w')})); };
+  auto add = [&](std::size_t size) { CAF_REQUIRE(x.call(1, add_word("a", std::string(size - 1, 'w')))); };
   add(3 << 20);
   add(2 << 20);
   for (auto number : x.up())
@@ -496,7 +500,7 @@ CAF_TEST(a decision finds its key from a node that has missed a split) {
   auto leader = x.leader_of(p);
   auto behind = x.follower();
   auto manual = word_for("k", "x");
-  while (manual.key_hash <= key_hash_max / 2) // the upper half moves
+  while (manual.key.hash() <= key_hash_max / 2) // the upper half moves
     manual = word_for(manual.type + "k", "x");
   manual.auto_commit = false;
   x.isolate(behind);
@@ -504,7 +508,7 @@ CAF_TEST(a decision finds its key from a node that has missed a split) {
   auto open = x.call(leader, manual);
   CAF_REQUIRE(open);
   x.heal();
-  auto decided = x.call(behind, commit_proposal{.ticket = open->ticket, .key_hash = manual.key_hash});
+  auto decided = x.call(behind, commit_proposal{.ticket = open->ticket, .key = manual.key});
   CAF_CHECK_EQUAL(decided ? "" : decided.error().message, "");
   CAF_CHECK_EQUAL(words_by_key(x, leader, manual.type), "x ");
 }
@@ -546,7 +550,7 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
   auto leader = x.leader_of(p);
   propose_batch batch{p, {}};
   for (const auto* word : {"one", "forbidden", "poison", "two", "three"})
-    batch.entries.push_back({"a", bytes{word}});
+    batch.entries.push_back(word_entry("a", word));
   auto results = x.answer(leader, batch).results;
   CAF_CHECK_EQUAL(results[0].reason, "");
   CAF_CHECK_EQUAL(results[1].reason, "the word is forbidden");
@@ -564,20 +568,20 @@ CAF_TEST(an entry that throws within a batch is named and can be removed without
 CAF_TEST(a proposal that throws is no success and its repetition names the removal) {
   word_cluster x;
   auto follower = x.leader_of(p) == 1 ? 2u : 1u;
-  propose request{p, "a", "poison"};
+  auto request = add_word("a", "poison");
   request.client = client_id{7};
   request.sequence = 1;
   auto first = x.answer(follower, request);
   CAF_CHECK_EQUAL(first.code, status::pending);
   x.wait_until([&] { return x.call(1, rollback_proposal{p, first.ticket}).ok(); }, "the entry is removed");
   x.wait_until([&] { return x.call(1, query{p, bytes{"a"}}).ok(); }, "the state machine continues");
-  CAF_CHECK_EQUAL(x.answer(follower, request).reason,
-                  "entry " + to_string(first.index) + " is removed: the state machine has thrown");
+  CAF_CHECK(fails_with(x.call(follower, request), status::refused,
+                       "entry " + to_string(first.index) + " is removed: the state machine has thrown"));
 }
 
 CAF_TEST(each rollback removes one of two entries with the same ticket) {
   word_cluster x{{.nodes = 1}};
-  auto ticket = x.answer(1, propose{p, "a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}}}).ticket;
+  auto ticket = x.answer(1, add_word("a", std::vector{bytes{"poison"}, bytes{"poison"}, bytes{"x"}})).ticket;
   for (auto i = 0; i < 2; ++i) {
     x.wait_until([&] { return !x.call(1, get_partition_status{p})->failure.empty(); }, "the state machine stops");
     CAF_CHECK(x.call(1, rollback_proposal{p, ticket}));

@@ -18,6 +18,7 @@ constexpr partition_id data{1};
 state_machine::behavior_type machine(state_machine::pointer) {
   return {
     [](const apply_entries&) { return applied{}; },
+    no_queries,
   };
 }
 
@@ -154,7 +155,7 @@ CAF_TEST(a partition with state machines that have thrown is named and its repli
   };
   testing::cluster nodes{[=](caf::actor_system& system, std::size_t) {
     return system.spawn([=]() -> state_machine::behavior_type {
-      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }, no_queries};
     });
   }};
   nodes.start_all();

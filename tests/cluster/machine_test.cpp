@@ -30,7 +30,7 @@ auto throwing_on(const std::size_t& victim) {
         throw std::runtime_error{"a bug of one node"};
     };
     return system.spawn([=]() -> state_machine::behavior_type {
-      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }};
+      return {[=](const apply_entries& committed) { return apply_each(committed, apply); }, no_queries};
     });
   };
 }
@@ -48,7 +48,7 @@ CAF_TEST(an entry that the state machine refuses is reported and delivery contin
   cluster.start_all();
   auto events = cluster.listen(2);
   auto answer = send(cluster, {"a", "bad", "b"});
-  CAF_CHECK(answer.code == status::success);
+  CAF_CHECK(answer.code == status::refused && answer.reason.starts_with("no such account"));
   cluster.propose_surely(p, "after");
   cluster.check_replicas();
   CAF_CHECK_EQUAL(cluster.journal_of(2).size(p), 3u);
@@ -67,7 +67,7 @@ CAF_TEST(an error for a message counts for each of its entries and delivery cont
   virtual_cluster cluster{options};
   cluster.start_all();
   auto events = cluster.listen(3);
-  CAF_CHECK(send(cluster, {"bad", "x"}).code == status::success);
+  CAF_CHECK(send(cluster, {"bad", "x"}).code == status::refused);
   cluster.propose_surely(p, "after");
   cluster.check_replicas();
   CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 1u);

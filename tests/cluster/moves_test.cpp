@@ -83,7 +83,8 @@ CAF_TEST(a merge brings the keys together again and the source is gone) {
   CAF_CHECK((map.find(p1)->range == hash_range{}));
   put_many(x, 40, "after");
   x.check();
-  auto late = x.await(x.ask<propose_result>(x.node(1), propose{p2, "put", bytes::copy("a=b")}));
+  auto late =
+    x.await(x.ask<propose_result>(x.node(1), propose{.partition = p2, .type = "put", .payloads = "a=b", .key = "a"}));
   CAF_CHECK(outcome(late.code) == proposal_outcome::not_applied);
   // The id is not used again.
   auto again = x.change_and_await(split_partition(p1));
@@ -115,7 +116,7 @@ CAF_TEST(a request that was applied before a split is known after it) {
   for (std::size_t i = 0; route_key(key) <= key_hash_max / 2; ++i)
     key = "z" + std::to_string(i) + "/1";
   propose request{p1, "put", bytes::copy(key + "=once")};
-  request.key_hash = route_key(key);
+  request.key = key;
   request.client = client_id{77};
   request.sequence = 1;
   auto first = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
@@ -135,7 +136,7 @@ CAF_TEST(a request that was applied before a split is known after it) {
 CAF_TEST(an undecided proposal moves with its key and is decided in the new partition) {
   keyed_cluster x{{.partitions = 1, .seed = 5}};
   propose request{p1, "put", bytes::copy("t=word")};
-  request.key_hash = key_hash_max;
+  request.key = request_key::of_hash(key_hash_max);
   request.auto_commit = false;
   auto prepared = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request));
   CAF_REQUIRE(prepared.code == status::success);
@@ -150,6 +151,7 @@ CAF_TEST(an undecided proposal moves with its key and is decided in the new part
 CAF_TEST(requests with an old generation are refused from the first step on) {
   keyed_cluster x{{.partitions = 1, .seed = 6}};
   propose request{p1, "put", bytes::copy("a=b")};
+  request.key = request_key::of_hash(0); // it stays, so only the generation refuses it
   request.expected_generation = generation{1};
   CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::success);
   auto begun = x.change(split_partition(p1));
@@ -159,7 +161,7 @@ CAF_TEST(requests with an old generation are refused from the first step on) {
   CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::partition_moved);
   CAF_CHECK(x.await_end(begun.operation).code == status::success);
   read_barrier stale{p1, read_policy::leader};
-  stale.key_hash = key_hash_max;
+  stale.key = request_key::of_hash(key_hash_max);
   CAF_CHECK(x.await(x.ask<read_result>(x.node(x.leader_of(p1)), stale)).code == status::partition_moved);
 }
 
@@ -235,7 +237,7 @@ CAF_TEST(a copy may take longer than its timeout while it advances) {
 CAF_TEST(undecided proposals that exceed a part end the split until they are decided) {
   keyed_cluster x{{.partitions = 1, .seed = 18}};
   propose request{p1, "put", bytes{"t=" + std::string(3 << 20, 'w')}};
-  request.key_hash = key_hash_max;
+  request.key = request_key::of_hash(key_hash_max);
   request.auto_commit = false;
   auto ask_leader = [&](const auto& what) {
     auto answer = x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), what));
@@ -259,11 +261,11 @@ CAF_TEST(parts fit into a small proposal queue and a larger record is refused wi
   };
   keyed_cluster x{{.partitions = 1, .seed = 17, .adjust = small_queue}};
   for (std::size_t i = 0; i < 200; ++i)
-    x.propose_surely(p1, "put", key_of(i) + "=" + std::string(40, 'w'));
+    x.propose_surely(key_of(i), "put", key_of(i) + "=" + std::string(40, 'w'));
   CAF_CHECK_EQUAL(x.change_and_await(split_partition(p1)).code, status::success);
   auto owner = x.map().route(route_key(key_of(0)))->id;
   for (auto i = 0; i < 3; ++i)
-    x.propose_surely(owner, "put", key_of(0) + "=" + std::string(1000, 'w'));
+    x.propose_surely(key_of(0), "put", key_of(0) + "=" + std::string(1000, 'w'));
   auto ended = x.change_and_await(merge_partitions(owner == p1 ? p2 : p1, owner));
   CAF_CHECK(ended.reason.ends_with("export smaller parts, or raise proposal_queue_bytes_max"));
   queue_bytes = 20'000;

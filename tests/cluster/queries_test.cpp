@@ -6,6 +6,7 @@
 
 using namespace kommander;
 using namespace std::chrono_literals;
+using cluster_test::add_word;
 using cluster_test::word_cluster;
 
 namespace {
@@ -27,7 +28,7 @@ CAF_TEST(a query at any node sees each acknowledged write) {
     for (std::size_t i = 0; i < 30; ++i) {
       auto word = std::to_string(i);
       expected += word + " ";
-      CAF_REQUIRE_EQUAL(x.answer(i % 3 + 1, propose{p, "a", word}).reason, "");
+      CAF_REQUIRE_EQUAL(x.answer(i % 3 + 1, add_word("a", word)).reason, "");
       auto policy = i % 2 == 0 ? read_policy::leader : read_policy::follower;
       auto answer = ask(x, (i / 3) % 3 + 1, {p, bytes{"a"}, policy});
       CAF_CHECK_EQUAL(answer.answer.view(), expected);
@@ -38,7 +39,7 @@ CAF_TEST(a query at any node sees each acknowledged write) {
 
 CAF_TEST(a local answer has an age) {
   word_cluster x;
-  CAF_REQUIRE_EQUAL(x.answer(1, propose{p, "a", "x"}).reason, "");
+  CAF_REQUIRE_EQUAL(x.answer(1, add_word("a", "x")).reason, "");
   x.check_replicas();
   auto alone = x.follower();
   x.network->isolate(node_id{alone});
@@ -55,7 +56,7 @@ CAF_TEST(heartbeats do not hide the age of a replica without entries) {
   x.network->lose([=](const raft_message& message) {
     return message.to == node_id{behind} && std::holds_alternative<append_request>(message.body);
   });
-  CAF_REQUIRE(x.call(x.leader_of(p), propose{p, "a", "x"}));
+  CAF_REQUIRE(x.call(x.leader_of(p), add_word("a", "x")));
   x.scheduler.run_for(30s);
   query question{p, bytes{"a"}, read_policy::local};
   CAF_CHECK(ask(x, behind, question).age >= 30s); // virtual time
@@ -69,13 +70,13 @@ CAF_TEST(an exception of a query is its reason and the state machine goes on) {
   auto refused = ask(x, x.follower(), {p, {}});
   CAF_CHECK(refused.code == status::errored);
   CAF_CHECK_NOT_EQUAL(refused.reason.find("the key is empty"), std::string::npos);
-  CAF_CHECK_EQUAL(x.answer(1, propose{p, "a", "x"}).reason, "");
+  CAF_CHECK_EQUAL(x.answer(1, add_word("a", "x")).reason, "");
 }
 
 CAF_TEST(a state machine without a handler answers no queries) {
   testing::cluster nodes{[](caf::actor_system& system, std::size_t) -> machine_handle {
     return system.spawn([](state_machine::pointer) -> state_machine::behavior_type {
-      return {[](const apply_entries&) { return applied{}; }};
+      return {[](const apply_entries&) { return applied{}; }, no_queries};
     });
   }};
   nodes.start_all();
@@ -86,7 +87,7 @@ CAF_TEST(a state machine without a handler answers no queries) {
 }
 
 CAF_TEST(a query ends although the state machine hangs) {
-  using hanging = state_machine::extend_with<query_handler>;
+  using hanging = state_machine;
   testing::cluster nodes{[](caf::actor_system& system, std::size_t) -> machine_handle {
     return system.spawn([](hanging::stateful_pointer<std::vector<caf::typed_response_promise<machine_answer>>> self)
                           -> hanging::behavior_type {
@@ -105,7 +106,7 @@ CAF_TEST(a query ends although the state machine hangs) {
 }
 
 CAF_TEST(a query that may not be forwarded stays on its node while it waits and the leader changes) {
-  using machine = state_machine::extend_with<query_handler>;
+  using machine = state_machine;
   using promise = caf::typed_response_promise<machine_answer>;
   testing::cluster nodes{[](caf::actor_system& system, std::size_t number) -> machine_handle {
     return system.spawn([number](machine::stateful_pointer<std::vector<promise>> self) -> machine::behavior_type {
@@ -135,7 +136,7 @@ CAF_TEST(a query that may not be forwarded stays on its node while it waits and 
 
 CAF_TEST(an election does not make an old state look fresh) {
   word_cluster x;
-  CAF_REQUIRE(x.call(1, propose{p, "a", "x"}));
+  CAF_REQUIRE(x.call(1, add_word("a", "x")));
   for (auto number : x.up())
     x.crash(number);
   x.scheduler.run_for(60s);

@@ -17,8 +17,9 @@ constexpr partition_id p{1};
 
 /// An entry with the type "key" and the payload "value" sets the value. A query names a key.
 struct registers : keyed_map {
-  void apply(const entry& next) override {
+  bytes apply(const entry& next) override {
     values[next.type] = next.payload.view();
+    return {};
   }
 };
 
@@ -36,8 +37,9 @@ public:
     auto name = "key" + std::to_string(key);
     if (random_() % 2 == 0) {
       auto value = ++written_;
-      writes_.push_back({lin::write(key, value, ++now_),
-                         nodes_.ask<propose_result>(nodes_.node(node), propose{p, name, std::to_string(value)})});
+      writes_.push_back(
+        {lin::write(key, value, ++now_),
+         nodes_.ask<propose_result>(nodes_.node(node), cluster_test::add_word(name, std::to_string(value)))});
     } else {
       auto policy = random_() % 2 == 0 ? read_policy::leader : read_policy::follower;
       reads_.push_back({lin::read(key, 0, ++now_, lin::never),

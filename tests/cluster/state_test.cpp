@@ -216,6 +216,7 @@ CAF_TEST(without an export a follower that needs compacted entries reports this 
     return system.spawn([=](state_machine::pointer) -> state_machine::behavior_type {
       return {
         [=](const apply_entries& x) { return machine(x.entries); },
+        no_queries,
       };
     });
   };

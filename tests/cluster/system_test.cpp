@@ -25,7 +25,7 @@ constexpr partition_id one{1};
 machine_handle spawn_keeper(caf::actor_system& system) {
   auto take = [](const std::vector<entry>& x) { return applied{x.back().index, {}}; };
   return system.spawn([=](state_machine::pointer) -> state_machine::behavior_type {
-    return {[=](const apply_entries& x) { return take(x.entries); }};
+    return {[=](const apply_entries& x) { return take(x.entries); }, no_queries};
   });
 }
 
@@ -38,7 +38,7 @@ machine_handle spawn_mute(caf::actor_system& system) {
         return applied{};
       return cafx::state(self).emplace_back(self->make_response_promise<applied>());
     };
-    return {[=](const apply_entries& x) { return take(x.partition); }};
+    return {[=](const apply_entries& x) { return take(x.partition); }, no_queries};
   });
 }
 

@@ -28,7 +28,10 @@ void await_compaction(vault_cluster& x, std::size_t number) {
 testing::machine_maker plain_machine(std::shared_ptr<bool> reports) {
   return [=](caf::actor_system& system, std::size_t) -> machine_handle {
     return system.spawn([=](state_machine::pointer) -> state_machine::behavior_type {
-      return {[=](const apply_entries& x) { return applied{*reports ? x.entries.back().index : log_index{}, {}}; }};
+      return {[=](const apply_entries& x) {
+                return applied{*reports ? x.entries.back().index : log_index{}, {}};
+              },
+              no_queries};
     });
   };
 }

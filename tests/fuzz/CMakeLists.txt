@@ -27,6 +27,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   target_compile_options(fuzz_caf PRIVATE -g1 -Wno-deprecated-declarations)
   target_link_libraries(fuzz_caf PUBLIC CAF::core CAF::io spdlog::spdlog)
   kommander_fuzzer(records SOURCES wal/format/record.cpp ${encoding} LINK xxHash::xxhash)
+  kommander_fuzzer(values SOURCES actors/common/value_encoding.cpp ${encoding} LINK xxHash::xxhash)
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
                    net/middleman/basp_${kommander_basp}.cpp ${encoding}
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)

@@ -20,7 +20,7 @@ seconds=${1:-60}
 case $seconds in
   '' | *[!0-9]*) die "Not a number of seconds: $seconds" ;;
 esac
-targets="frames handshake http records"
+targets="frames handshake http records values"
 
 packages="$packages $clang_packages"
 install_packages

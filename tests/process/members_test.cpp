@@ -7,6 +7,7 @@
 
 #include <signal.h>
 
+#include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 
 using namespace process_test;
@@ -39,6 +40,36 @@ CAF_TEST(a server joins and another one leaves under load) {
     CAF_CHECK(user.await_voters(newcomer, others));
     user.await_progress(300);
     CAF_CHECK_EQUAL(user.verdict(), "");
+  } catch (const std::exception& x) {
+    CAF_ERROR(x.what());
+  }
+}
+
+CAF_TEST(a read only server gets all entries and no write waits for it) {
+  try {
+    cluster servers{{.partitions = 2}};
+    auto reader = servers.add_node({"--read-only=true", "--join=n1@" + to_string(servers.raft_address(0))});
+    client user{servers};
+    for (std::size_t i = 0; i < reader; ++i)
+      servers.start(i);
+    for (std::size_t i = 0; i < reader; ++i)
+      user.await_ready(i);
+    user.run();
+    user.await_progress(300);
+    servers.start(reader);
+    CAF_CHECK(
+      eventually([&] { return user.members(0).roster.in_role(kommander::member_role::read_only).size() == 1; }));
+    CAF_CHECK(run_ctl(servers, {reader}, {"members"}).says("read_only"));
+    servers.pause(reader);
+    auto lost = user.leader_of(1, 0).node;
+    servers.kill(lost);
+    user.await_progress(300); // two of four nodes run
+    servers.resume(reader);
+    servers.start(lost);
+    user.await_progress(300);
+    CAF_CHECK_EQUAL(user.verdict(), "");
+    for (const auto& each : user.status(reader).partitions)
+      CAF_CHECK(!each.votes);
   } catch (const std::exception& x) {
     CAF_ERROR(x.what());
   }

@@ -35,7 +35,7 @@ add_custom_command(
 set(actors "${PROJECT_SOURCE_DIR}/actors")
 set(map_names coordinator/split_merge/driver.cpp replicated/map_state.cpp coordinator/members/roster_manager.cpp
     replicated/operation_steps.cpp coordinator/placement/placement_core.cpp
-    replicated/ownership.cpp replicated/replicated_state.cpp replicated/session_table.cpp node/hosting_core.cpp)
+    replicated/ownership.cpp replicated/replicated_state.cpp replicated/result_table.cpp replicated/session_table.cpp node/hosting_core.cpp)
 list(TRANSFORM map_names PREPEND "${actors}/" OUTPUT_VARIABLE map_inputs)
 list(TRANSFORM map_names PREPEND "${seeded}/map/" OUTPUT_VARIABLE map_copies)
 add_custom_command(

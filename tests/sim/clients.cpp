@@ -46,7 +46,7 @@ request_book::request_book(const plan& plan)
     last_told_((plan.partitions + 1) * register_count) {
   requests_.emplace_back(); // id 0 means "none"
   for (std::uint64_t i = 0; i <= plan.nodes; ++i)
-    clocks_.emplace_back(i);
+    clocks_.push_back({i});
 }
 
 client_request& request_book::add(request_kind kind, partition_id partition, node_id node, std::uint64_t life,
@@ -109,6 +109,7 @@ propose_input request_book::enter(partition_id partition, node_id node, std::uin
   auto& x = add(request_kind::proposal, partition, node, life, asked);
   x.contents.push_back(content_hash({{}, {}, entered.time, entered.kind, entered.type, entered.payload}));
   x.ticket = entered.time;
+  input.steady_time = std::chrono::milliseconds{entered.time.milliseconds()}; // so jumps of clocks also end sessions
   tickets_.emplace(x.ticket, input.id);
   input.entries.push_back(std::move(entered));
   return input;
@@ -116,7 +117,7 @@ propose_input request_book::enter(partition_id partition, node_id node, std::uin
 
 hlc_timestamp request_book::stamp(node_id node, std::uint64_t milliseconds, std::uint64_t not_before) {
   auto& clock = clocks_[node.value()];
-  clock.observe({(not_before + 1) << hlc_timestamp::counter_bits, 0});
+  clock.last = std::max(clock.last, (not_before + 1) << hlc_timestamp::counter_bits);
   return clock.issue(milliseconds);
 }
 

@@ -1,6 +1,7 @@
 /// Requests of clients, and all answers to them.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,6 +15,17 @@
 namespace kommander::sim {
 
 enum class request_kind : std::uint8_t { proposal, transfer, step_down, change, leader_read, follower_read };
+
+/// Issues the ascending tickets of one node.
+struct ticket_source {
+  std::uint64_t node = 0;
+  std::uint64_t last = 0;
+
+  hlc_timestamp issue(std::uint64_t milliseconds) noexcept {
+    last = std::max(last + 1, std::min(milliseconds, hlc_timestamp::milliseconds_max) << hlc_timestamp::counter_bits);
+    return {last, node};
+  }
+};
 
 /// Request to a core.
 struct client_request {
@@ -101,7 +113,7 @@ private:
   linearizability::moment now_ = 0;                        ///< Number of requests and answers.
   std::vector<linearizability::register_value> last_told_; ///< Last value that a client has received, by key.
   std::vector<client_request> requests_;
-  std::vector<hybrid_clock> clocks_; ///< Clocks by node.
+  std::vector<ticket_source> clocks_; ///< Clocks by node.
   std::map<hlc_timestamp, proposal_id> tickets_;
 };
 

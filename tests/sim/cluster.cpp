@@ -11,6 +11,7 @@ namespace {
 
 constexpr std::uint64_t cluster_stream = 4;
 constexpr std::uint64_t maintenance_change_stream = 401;
+constexpr std::uint64_t version_change_stream = 457;
 
 /// Stages of the second phase, in order.
 enum class stage : std::uint8_t { leaders, operations, known, writes, equal };
@@ -65,6 +66,7 @@ sim_cluster::sim_cluster(const plan& settings, tracer trace)
     trace_{std::move(trace)},
     random_{settings.seed, cluster_stream},
     maintenance_random_{settings.seed, maintenance_change_stream},
+    upgrade_random_{settings.seed, version_change_stream},
     network_{settings_, dose_},
     book_{settings_},
     checker_{settings_, book_, dose_,
@@ -114,6 +116,7 @@ void sim_cluster::step() {
     change_rosters();
   }
   change_maintenance();
+  change_versions();
   for (auto& node : nodes_)
     if (!healed_ || !survives(node->id()))
       node->disturb(tick_);
@@ -317,7 +320,7 @@ bool sim_cluster::can_win(const sim_node& node, partition_id partition) const {
     const auto* voter = survives(x) ? nodes_[x.value() - 1]->core(partition) : nullptr;
     return voter != nullptr && !voter->is_quarantined() && voter->log().is_up_to_date(self->log().last_position());
   };
-  if (!survives(node.id()) || self == nullptr || self->is_quarantined())
+  if (!survives(node.id()) || self == nullptr || self->is_quarantined() || settings_.is_read_only(node.id()))
     return false;
   const auto& groups = self->configurations();
   auto may_campaign = groups.current().is_voter(node.id()) || groups.at(self->commit_index()).is_voter(node.id())

@@ -90,6 +90,8 @@ private:
   // -- cluster_rosters.cpp --------------------------------------------------------------------------------------------
   void watch_rosters();
   void change_rosters();
+  void change_versions();
+  [[nodiscard]] std::string unrest_of_versions() const;
   void choose_survivors();
   [[nodiscard]] bool can_do_without(node_id x);
   [[nodiscard]] std::uint64_t progress();
@@ -102,6 +104,7 @@ private:
   dose dose_;
   random_source random_;
   random_source maintenance_random_;
+  random_source upgrade_random_;
   std::uint64_t tick_ = 0;
   sim_network network_;
   request_book book_;

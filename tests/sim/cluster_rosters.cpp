@@ -1,6 +1,7 @@
 // Parts of a cluster with changing members and moving replicas.
 #include <algorithm>
 
+#include "actors/coordinator/members/join_tracker.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "tests/sim/cluster.hpp"
 
@@ -43,6 +44,34 @@ void sim_cluster::change_rosters() {
     node.crash(tick_ + random_.between(settings_.away_max / 2, settings_.away_max));
 }
 
+/// Upgrades a node, or downgrades it. An operator corrects a node that is too old after a while, and at once in the second phase.
+void sim_cluster::change_versions() {
+  if (settings_.upgrades == 0)
+    return;
+  auto& random = upgrade_random_;
+  auto used = elastic_facts_.map()->machine_version;
+  auto install = [&](sim_node& node, std::uint32_t version) {
+    if (node.elastic()->has_left())
+      return;
+    if (node.elastic()->is_up())
+      node.crash(tick_ + (healed_ ? 1 : random.log_between(1, 100)));
+    node.elastic()->machine_version = version;
+  };
+  for (const auto& x : nodes_)
+    if (x->elastic()->machine_version < used && (healed_ ? survives(x->id()) : random.chance(0.01)))
+      install(*x, used);
+  if (healed_ || !random.chance(settings_.upgrades))
+    return;
+  dose_.hit(fault::upgrade);
+  auto* node = nodes_[random.below(nodes_.size())].get();
+  if (random.chance(0.2))
+    return install(*node, std::max(node->elastic()->machine_version, 2u) - 1);
+  for (const auto& x : nodes_)
+    if (x->elastic()->machine_version < node->elastic()->machine_version)
+      node = x.get();
+  install(*node, node->elastic()->machine_version + 1);
+}
+
 // -- the second phase -----------------------------------------------------------------------------------------------
 
 /// Keeps all started nodes if a group may need them. Otherwise one may be missing, and must be evicted.
@@ -63,10 +92,10 @@ void sim_cluster::choose_survivors() {
 /// changes.
 bool sim_cluster::can_do_without(node_id id) {
   const auto& map = *elastic_facts_.map();
-  auto is_voter = [](const member_info& x) { return x.role == member_role::voter; };
+  auto voters_min = settings_.is_read_only(id) ? 3u : 4u;
   auto leader = ready_leader(partition_id{0});
-  if (settings_.faults.none() || map.roster.members.size() < 4 || leader == nullptr
-      || !std::ranges::all_of(map.roster.members, is_voter)
+  if (settings_.faults.none() || map.roster.in_role(member_role::voter).size() < voters_min || leader == nullptr
+      || !std::ranges::all_of(map.roster.members, has_joined, &member_info::role)
       || leader->log().last() > checker_.history(partition_id{0}).committed())
     return false;
   for (std::uint64_t p = 0; p <= settings_.partitions; ++p)
@@ -129,11 +158,11 @@ std::string sim_cluster::describe_rosters() const {
   return text;
 }
 
-/// Returns an empty text if the roster has only voters, and each group has its intended voters.
+/// Returns an empty text if all members have joined, and each group has its intended voters and all read-only members.
 std::string sim_cluster::unrest() const {
   const auto& map = *elastic_facts_.map();
   for (const auto& x : map.roster.members)
-    if (x.role != member_role::voter || !survives(x.id))
+    if (x.role != (settings_.is_read_only(x.id) ? member_role::read_only : member_role::voter) || !survives(x.id))
       return "node " + to_string(x.id) + " is a " + std::string{to_string(x.role)} + " of the roster"
              + (survives(x.id) ? "" : ", and gone");
   partition_info system;
@@ -142,6 +171,25 @@ std::string sim_cluster::unrest() const {
   for (const auto& x : map.partitions)
     if (auto text = unrest_of(x); x.state != partition_state::removed && !text.empty())
       return text;
+  return unrest_of_versions();
+}
+
+/// Returns an empty text if the map and all replicas have the lowest version of the members.
+std::string sim_cluster::unrest_of_versions() const {
+  const auto& map = *elastic_facts_.map();
+  auto lowest = ~std::uint32_t{0};
+  for (const auto& member : map.roster.members) {
+    const auto& host = *nodes_[member.id.value() - 1]->elastic();
+    lowest = std::min(lowest, host.machine_version);
+    for (const auto& x : map.partitions)
+      if (const auto& replica = host.replica(x.id);
+          settings_.upgrades > 0 && replica.is_running() && replica.state().machine_version() != map.machine_version)
+        return "partition " + to_string(x.id) + " does not reach version " + std::to_string(map.machine_version)
+               + " on node " + to_string(member.id);
+  }
+  if (map.version && map.machine_version != lowest)
+    return "the cluster has version " + std::to_string(map.machine_version) + ", and its oldest member "
+           + std::to_string(lowest);
   return {};
 }
 
@@ -157,7 +205,7 @@ std::string sim_cluster::unrest_of(const partition_info& x) const {
            + std::to_string(wanted);
   const auto& group = checker_.committed_group(x.id);
   if (group.is_joint() || group.voters != (x.placement.is_placed() ? x.placement.replicas : voters)
-      || !group.learners.empty())
+      || group.learners != map.roster.in_role(member_role::read_only))
     return name + " has other members than it should have";
   return {};
 }

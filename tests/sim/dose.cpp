@@ -10,7 +10,7 @@ std::string_view to_string(fault x) noexcept {
     "crash",         "boundary_crash", "recovery_crash", "pause",      "slow_node",    "slow_disk", "stalled_disk",
     "write_failure", "read_failure",   "drift",          "clock_jump", "clock_freeze", "transfer",  "step_down",
     "burst",         "membership",     "torn_write",     "disk_full",  "bit_flip",     "lost_sync", "compact",
-    "no_export",     "flipped_chunk",  "maintenance"};
+    "no_export",     "flipped_chunk",  "maintenance",    "upgrade",    "reseed"};
   return names[static_cast<std::size_t>(x)];
 }
 
@@ -56,6 +56,8 @@ constexpr std::array counters{
   named_count{"stalls noticed", &dose::stalls},
   named_count{"hangs noticed", &dose::hangs},
   named_count{"elastic runs", &dose::elastic_runs},
+  named_count{"versions_risen", &dose::versions_risen},
+  named_count{"too_old", &dose::too_old},
   named_count{"maintenances", &dose::maintenances},
   named_count{"last resorts", &dose::last_resorts},
   named_count{"map versions", &dose::map_versions},
@@ -67,6 +69,9 @@ constexpr std::array counters{
   named_count{"logs dropped", &dose::drops},
   named_count{"keys acknowledged", &dose::key_acknowledged},
   named_count{"keys moved", &dose::key_moved},
+  named_count{"writes of a former term", &dose::key_fenced},
+  named_count{"results after several attempts", &dose::results_repeated},
+  named_count{"results lost", &dose::results_lost},
   named_count{"keys given up", &dose::key_given_up},
   named_count{"roster runs", &dose::roster_runs},
   named_count{"joins", &dose::joins},
@@ -81,6 +86,8 @@ constexpr std::array counters{
   named_count{"replicas back", &dose::replicas_back},
   named_count{"stale goals", &dose::stale_goals},
   named_count{"deaths told", &dose::deaths},
+  named_count{"read-only joins", &dose::read_only_joins},
+  named_count{"read-only reads", &dose::read_only_reads},
 };
 
 struct named_counts {

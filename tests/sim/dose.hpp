@@ -42,9 +42,11 @@ enum class fault : std::uint8_t {
   no_export,      ///< State machines export nothing, or refuse imports.
   flipped_chunk,  ///< Bits of snapshots change on the way.
   maintenance,    ///< The maintenance of random nodes begins and ends.
+  upgrade,        ///< Nodes restart with another version of the state machine.
+  reseed,         ///< Followers want the leader's state, or withdraw this wish.
 };
 
-inline constexpr std::size_t fault_count = static_cast<std::size_t>(fault::maintenance) + 1;
+inline constexpr std::size_t fault_count = static_cast<std::size_t>(fault::reseed) + 1;
 
 /// Returns the name as in the enumeration.
 std::string_view to_string(fault x) noexcept;
@@ -91,8 +93,10 @@ struct dose {
 
   // Elastic clusters, and their operations by kind: create, remove, split, merge.
   std::uint64_t elastic_runs = 0;
-  std::uint64_t maintenances = 0; ///< Members that began maintenance.
-  std::uint64_t last_resorts = 0; ///< Leaderships that began in maintenance.
+  std::uint64_t maintenances = 0;   ///< Members that began maintenance.
+  std::uint64_t versions_risen = 0; ///< Rises of the state machine's version in the map.
+  std::uint64_t too_old = 0;        ///< Replicas that have met a version above their own.
+  std::uint64_t last_resorts = 0;   ///< Leaderships that began in maintenance.
   std::uint64_t map_versions = 0;
   std::array<std::uint64_t, 4> operations_begun{}, operations_done{}, operations_cancelled{}, operations_failed{};
   std::uint64_t roll_backs = 0;
@@ -103,6 +107,9 @@ struct dose {
   std::uint64_t drops = 0;            ///< Dropped logs of removed partitions.
   std::uint64_t key_acknowledged = 0; ///< Successful operations on keys.
   std::uint64_t key_moved = 0;        ///< Attempts at a partition without the key.
+  std::uint64_t key_fenced = 0;       ///< Writes that have expected a former term.
+  std::uint64_t results_repeated = 0; ///< Results that a client has received after several attempts.
+  std::uint64_t results_lost = 0;     ///< Answers with `result_lost`.
   std::uint64_t key_given_up = 0;     ///< Operations that their client has abandoned.
 
   // Clusters with a roster.
@@ -115,10 +122,12 @@ struct dose {
   std::uint64_t removals = 0;    ///< Members that have left.
   std::uint64_t moves_begun = 0; ///< Moves of replicas that began.
   std::uint64_t moves_done = 0;
-  std::uint64_t replicas_gone = 0; ///< Logs that were dropped because their partition had moved.
-  std::uint64_t replicas_back = 0; ///< Replicas that returned after that.
-  std::uint64_t stale_goals = 0;   ///< Refused goals for groups.
-  std::uint64_t deaths = 0;        ///< Deaths that a failure detector reported.
+  std::uint64_t replicas_gone = 0;   ///< Logs that were dropped because their partition had moved.
+  std::uint64_t replicas_back = 0;   ///< Replicas that returned after that.
+  std::uint64_t stale_goals = 0;     ///< Refused goals for groups.
+  std::uint64_t deaths = 0;          ///< Deaths that a failure detector reported.
+  std::uint64_t read_only_joins = 0; ///< Read-only members that have caught up.
+  std::uint64_t read_only_reads = 0; ///< Linearizable reads that such members have answered.
 
   void hit(fault x) noexcept {
     ++faults[static_cast<std::size_t>(x)];

@@ -72,6 +72,7 @@ void sim_node::start(replica& x, std::uint64_t tick) {
   auto options = context_.settings.core;
   options.partition = x.partition;
   options.self = id_;
+  options.read_only = context_.settings.is_read_only(id_);
   options.group = elastic_ && x.partition ? elastic_->first_voters(x.partition) : first_group(context_.settings, id_);
   x.restart_at = 0;
   auto recovered = disk_.recover(x.partition);
@@ -191,6 +192,7 @@ void sim_node::run(std::uint64_t tick) {
     tell_suspicions(x, tick);
     end_snapshots(x, tick);
     compact(x, tick);
+    reseed(x, tick);
     if (tells_time)
       tell_time(x, tick);
     if (x.touched)
@@ -373,6 +375,8 @@ void sim_node::drain(replica& x, std::uint64_t tick, bool may_hold) {
   auto hold = may_hold && context_.settings.holds_entries && x.durable < x.written;
   auto out = x.core->take_output(hold);
   context_.counts.last_resorts += out.role_changed && x.core->is_leader() && x.core->is_in_maintenance(id_) ? 1 : 0;
+  if (context_.settings.is_read_only(id_) && !std::holds_alternative<follower>(x.core->role()) && !x.core->has_failed())
+    throw violation{"node " + to_string(id_) + " is read-only, and campaigns or leads"};
   if (!hold && x.core->has_output())
     throw violation{"node " + to_string(id_) + ": a core has output right after its output was taken"};
   if (context_.trace.on())
@@ -442,7 +446,7 @@ void sim_node::write(replica& x, raft_output& out, std::uint64_t tick) {
   x.watch.began(out.write, clock_.now());
   disk_write job{
     out.write, {x.partition, out.state, out.truncate_from, std::move(out.append), out.commit, out.install, {}}, {}};
-  if (elastic_ && out.install)
+  if (elastic_)
     job.content.kept = elastic_->replica(x.partition).take_installed();
   if (out.install && !out.install->keeps_tail)
     job.prefix = context_.facts.committed_entries(x.partition, *out.install);

@@ -216,6 +216,7 @@ private:
 
   // -- node_snapshots.cpp ---------------------------------------------------------------------------------------------
   void compact(replica& x, std::uint64_t tick);
+  void reseed(replica& x, std::uint64_t tick);
   void serve_snapshots(replica& x, raft_output& out, std::uint64_t tick);
   void end_snapshots(replica& x, std::uint64_t tick);
   void export_part(replica& x, const snapshot_read& what);

@@ -23,6 +23,22 @@ void sim_node::compact(replica& x, std::uint64_t tick) {
   touched(x, tick);
 }
 
+/// After the repair, a reseed with a leader must end by itself. Any other one is withdrawn, as the partition's actor does.
+void sim_node::reseed(replica& x, std::uint64_t tick) {
+  auto wants = x.core->wants_state();
+  auto is_due =
+    repaired_ ? wants && (x.core->is_leader() || !x.core->leader_id()) : random_.chance(context_.settings.reseed);
+  if (!is_due || (!wants && x.core->is_leader()))
+    return;
+  if (context_.trace.on())
+    context_.trace.line(id_, x.partition, wants ? "withdraws its reseed" : "begins a reseed");
+  if (!wants)
+    context_.counts.hit(fault::reseed);
+  unquiesce(x);
+  x.core->step(reseed_input{!wants});
+  touched(x, tick);
+}
+
 void sim_node::serve_snapshots(replica& x, raft_output& out, std::uint64_t tick) {
   auto latency = context_.settings.disk_latency_max;
   for (const auto& each : out.snapshot_closed) {
@@ -104,7 +120,7 @@ bool sim_node::store_part(replica& x, snapshot_job& job, std::uint64_t tick) {
   if (ok) {
     auto index = part.position.index;
     auto chain = elastic_ ? elastic_replica::chain_of(x.received) : register_machine::chain_of(x.received);
-    context_.facts.imported(id_, x.partition, index, chain);
+    context_.facts.imported(id_, x.partition, index, chain, x.core->wants_state());
     if (elastic_)
       elastic_->replica(x.partition).import_state(index, x.received);
     else

@@ -17,6 +17,9 @@ constexpr std::uint64_t elastic_stream =
   123; ///< As above. This number keeps the older seeds in seeds.txt from becoming elastic.
 constexpr std::uint64_t roster_stream = 311;        ///< As above.
 constexpr std::uint64_t maintenance_stream = 21161; ///< As above. No older seed in seeds.txt has maintenance.
+constexpr std::uint64_t upgrade_stream = 31839;     ///< As above. No older seed in seeds.txt has upgrades.
+constexpr std::uint64_t read_only_stream = 37725;   ///< As above. No older seed in seeds.txt has read-only members.
+constexpr std::uint64_t reseed_stream = 40301;      ///< As above. No older seed in seeds.txt has reseeds.
 constexpr auto first_lossy = static_cast<std::size_t>(fault::torn_write);
 constexpr auto first_of_snapshots = static_cast<std::size_t>(fault::compact);
 constexpr auto first_elastic = static_cast<std::size_t>(fault::maintenance);
@@ -292,6 +295,36 @@ void draw_maintenance(plan& x, const plan_overrides& overrides) {
   x.maintenance = random.log_uniform(0.0005, 0.02);
 }
 
+/// Adds versions of the state machine to half of the seeds with a roster.
+void draw_upgrades(plan& x, const plan_overrides& overrides) {
+  constexpr auto upgrade = static_cast<std::size_t>(fault::upgrade);
+  random_source random{x.seed, upgrade_stream};
+  if (!random.chance(0.5) || !x.rosters || overrides.off.test(upgrade))
+    return;
+  x.faults.set(upgrade);
+  x.upgrades = random.log_uniform(0.002, 0.02);
+}
+
+/// Makes half of the joining nodes read-only, in two of five seeds with a roster.
+void draw_read_only(plan& x) {
+  random_source random{x.seed, read_only_stream};
+  if (!random.chance(0.4) || !x.rosters)
+    return;
+  for (auto i = x.first_voters + 1; i <= x.nodes; ++i)
+    if (random.chance(0.5))
+      x.read_only.emplace_back(i);
+}
+
+/// Adds reseeds to a quarter of the seeds.
+void draw_reseeds(plan& x, const plan_overrides& overrides) {
+  constexpr auto reseed = static_cast<std::size_t>(fault::reseed);
+  random_source random{x.seed, reseed_stream};
+  if (!random.chance(0.25) || overrides.off.test(reseed))
+    return;
+  x.faults.set(reseed);
+  x.reseed = random.log_uniform(0.0002, 0.005);
+}
+
 void clear_what_is_off(plan& x) {
   auto keep = [&](fault which, double& rate) {
     if (!x.is_on(which))
@@ -361,6 +394,9 @@ plan draw_plan(std::uint64_t seed, std::uint64_t ticks, const plan_overrides& ov
   draw_elastic(x, overrides);
   draw_rosters(x, overrides);
   draw_maintenance(x, overrides);
+  draw_upgrades(x, overrides);
+  draw_read_only(x);
+  draw_reseeds(x, overrides);
   clear_what_is_off(x);
   return x;
 }
@@ -396,7 +432,8 @@ std::string to_text(const plan& x) {
       << (x.membership > 0 ? std::to_string(x.first_voters) + " voters at first, " : "")
       << (x.tiny ? "tiny limits" : "usual limits") << (x.core.enable_pre_vote ? "" : ", no pre-vote")
       << (x.core.enable_check_quorum ? "" : ", no check-quorum") << (x.elastic ? ", elastic" : "")
-      << (x.rosters ? ", rosters" : "") << (x.core.enable_quiescence ? ", sleep" : "") << "; faults:";
+      << (x.rosters ? ", rosters" : "") << (x.read_only.empty() ? "" : ", read-only members")
+      << (x.core.enable_quiescence ? ", sleep" : "") << "; faults:";
   for (std::size_t i = 0; i < fault_count; ++i)
     if (x.faults.test(i))
       out << ' ' << to_string(static_cast<fault>(i));

@@ -2,6 +2,7 @@
 /// plan and the seed determine the whole run.
 #pragma once
 
+#include <algorithm>
 #include <bitset>
 #include <cstdint>
 #include <optional>
@@ -59,7 +60,7 @@ struct plan {
 
   // -- snapshots ----------------------------------------------------------------------------------------------------
   double compact = 0; ///< Chance per tick and replica.
-  double no_export = 0, flipped_chunk = 0;
+  double no_export = 0, flipped_chunk = 0, reseed = 0;
 
   // -- owners and clients -------------------------------------------------------------------------------------------
   std::uint64_t tick_every = 1;  ///< Ticks between two times that an owner tells its cores.
@@ -93,15 +94,17 @@ struct plan {
   double key_operations = 0;           ///< Chance per tick.
   double map_changes = 0;              ///< Chance per tick.
   std::uint64_t client_patience = 300; ///< Ticks after which a client repeats an unanswered request.
-  double maintenance = 0;              ///< Chance per tick that the maintenance of a random node begins or ends.
+  double upgrades = 0;    ///< Chance per tick that a random node restarts with another version of the state machine.
+  double maintenance = 0; ///< Chance per tick that the maintenance of a random node begins or ends.
   std::uint64_t partitions_wanted = 6; ///< Number of partitions above which most changes are merges.
 
   // -- rosters: elastic clusters with changing members and placed partitions -----------------------------------------
   bool rosters = false; ///< True if the first voters are the initial members, and the other nodes may join.
   /// Chance per tick that a node joins, leaves or is away for long, or that the replication factor changes.
   double roster_changes = 0;
-  std::uint64_t away_max = 0;   ///< Maximum absence of a node, in ticks.
-  std::uint64_t factor_min = 1; ///< Minimum replication factor, except for 0.
+  std::uint64_t away_max = 0;     ///< Maximum absence of a node, in ticks.
+  std::uint64_t factor_min = 1;   ///< Minimum replication factor, except for 0.
+  std::vector<node_id> read_only; ///< Nodes that join as read-only members, ascending.
   member_options member;
   membership_options members;
   placement_options placement;
@@ -113,6 +116,10 @@ struct plan {
 
   [[nodiscard]] bool is_on(fault x) const noexcept {
     return faults.test(static_cast<std::size_t>(x));
+  }
+
+  [[nodiscard]] bool is_read_only(node_id node) const noexcept {
+    return std::ranges::binary_search(read_only, node);
   }
 
   /// Returns true if the members of groups change.

@@ -81,9 +81,12 @@ CAF_TEST(all invariants hold for a fixed series of seeds and every fault occurs)
   CAF_CHECK(counts.operations_cancelled[split] > 10 && counts.operations_cancelled[merge] > 10);
   CAF_CHECK(counts.operations_failed[split] > 2 && counts.operations_failed[merge] > 2);
   CAF_CHECK(counts.kept_tails > 0 && counts.ahead > 0);
+  CAF_CHECK(counts.key_fenced > 100 && counts.results_repeated > 1000);
   CAF_CHECK(counts.key_moved > 1000 && counts.drops > 100);
+  CAF_CHECK(counts.versions_risen > 20 && counts.too_old > 5);
   CAF_CHECK(counts.joins > 100 && counts.returns > 20 && counts.promotions > 50 && counts.deaths > 100);
   CAF_CHECK(counts.leaves > 40 && counts.evictions > 10 && counts.removals > 50);
+  CAF_CHECK(counts.read_only_joins > 10 && counts.read_only_reads > 100);
   CAF_CHECK(counts.moves_done > 100 && counts.replicas_gone > 50 && counts.replicas_back > 15);
 }
 

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/types.hpp"
 #include "kommander/wal.hpp"
 

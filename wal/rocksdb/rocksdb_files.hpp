@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 

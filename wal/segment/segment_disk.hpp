@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 #include "kommander/wal.hpp"
 
 namespace kommander {

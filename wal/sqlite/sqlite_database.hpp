@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "kommander/bytes.hpp"
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
+#include "kommander/types.hpp"
 #include "wal/disk_log.hpp"
 
 namespace kommander {

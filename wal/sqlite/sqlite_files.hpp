@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "kommander/result.hpp"
+#include "kommander/status.hpp"
 
 namespace kommander {
 

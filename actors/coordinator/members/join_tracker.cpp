@@ -13,10 +13,12 @@ bool is_present_voter(const partition_placement& placement, node_id node) {
 
 bool has_its_replicas(const partition_map& map, node_id node) {
   auto is_unfinished = [node](const member_info& member) {
-    return is_same_node(member.id, node) && (member.id != node || member.role != member_role::voter);
+    return is_same_node(member.id, node) && (member.id != node || !has_joined(member.role));
   };
   if (map.roster.find(node) == nullptr || std::ranges::any_of(map.roster.members, is_unfinished))
     return false;
+  if (map.roster.is_read_only(node)) // its promotion has waited for all partitions
+    return true;
   auto voters = map.roster.in_role(member_role::voter).size();
   return std::ranges::none_of(map.partitions, [&](const partition_info& partition) {
     const auto& placement = partition.placement;
@@ -29,11 +31,11 @@ bool has_its_replicas(const partition_map& map, node_id node) {
 void join_tracker::role(std::optional<member_role> member, bool is_complete) {
   if (member == member_role::leaving) // it will be removed, or become a learner again
     return;
-  auto votes = member == member_role::voter && (is_complete || !joins_ || now_is_.phase == join_phase::voter);
-  auto phase = !member ? join_phase::asking : votes ? join_phase::voter : join_phase::catching_up;
+  auto is_done = member && has_joined(*member) && (is_complete || !joins_ || now_is_.phase == join_phase::joined);
+  auto phase = !member ? join_phase::asking : is_done ? join_phase::joined : join_phase::catching_up;
   if (phase == now_is_.phase)
     return;
-  joins_ = joins_ || phase != join_phase::voter;
+  joins_ = joins_ || phase != join_phase::joined;
   now_is_ = {phase, 0, 0, {}};
 }
 
@@ -63,12 +65,12 @@ bool join_tracker::take_question(time_point now) {
 
 std::optional<join_progress> join_tracker::take_news() {
   auto news = now_is_;
-  if (!hindrance_.empty() && news.phase != join_phase::voter)
+  if (!hindrance_.empty() && news.phase != join_phase::joined)
     news.trouble = hindrance_;
   if (!joins_ || told_ == news)
     return std::nullopt;
   told_ = std::move(news);
-  joins_ = joins_ && now_is_.phase != join_phase::voter;
+  joins_ = joins_ && now_is_.phase != join_phase::joined;
   return told_;
 }
 

@@ -20,10 +20,14 @@ struct own_votes {
   friend bool operator==(const own_votes&, const own_votes&) = default;
 };
 
+constexpr bool has_joined(member_role role) noexcept {
+  return role == member_role::voter || role == member_role::read_only;
+}
+
 /// True if the voter `node` of the roster votes in the partition now, and after a change in progress.
 bool is_present_voter(const partition_placement& placement, node_id node);
 
-/// True if `node` is a voter of the roster, its former disk has left, and no further replica is due to it.
+/// True if `node` has joined the roster, its former disk has left, and no further replica is due to it.
 bool has_its_replicas(const partition_map& map, node_id node);
 
 class join_tracker {

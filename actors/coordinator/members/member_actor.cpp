@@ -9,6 +9,7 @@
 #include "actors/common/times.hpp"
 #include "actors/coordinator/members/leave_check.hpp"
 #include "actors/coordinator/members/progress_deadline.hpp"
+#include "actors/replicated/roster_steps.hpp"
 
 namespace kommander {
 
@@ -231,8 +232,7 @@ private:
     core_.roster(update.map->roster);
     auto after = core_.self() != nullptr ? std::optional{core_.self()->role} : std::nullopt;
     if (after && after != before)
-      log_->info("this node is a {} of the cluster, of {} members",
-                 after == member_role::leaving ? "leaving member" : to_string(*after), core_.known().members.size());
+      log_->info("this node is a {} of the cluster, of {} members", role_text(*after), core_.known().members.size());
     else if (before && !after)
       log_->warn("this node is no longer a member of the cluster");
     has_replicas_ = has_its_replicas(*update.map, parts_.options.self.id);
@@ -368,12 +368,19 @@ private:
   }
 
   /// Returns another node each time. 0: this node, which may lead partition 0 while no other node answers.
+  /// A leave does not wait for a read-only member, unless the node has no other link.
   node_id next_contact() {
     auto links = parts_.links->get();
-    auto next = std::ranges::find_if(*links, [this](const auto& link) { return link.first > last_contact_; });
+    auto is_fit = [this](const auto& link) {
+      return !core_.is_leaving() || !core_.known().is_read_only(parts_.links->with_disk(link.first));
+    };
+    auto next =
+      std::ranges::find_if(*links, [&](const auto& link) { return link.first > last_contact_ && is_fit(link); });
     auto is_own_turn = next == links->end() && last_contact_ && core_.known().version;
     if (links->empty() || is_own_turn)
       return last_contact_ = node_id{};
+    if (next == links->end())
+      next = std::ranges::find_if(*links, is_fit);
     last_contact_ = (next != links->end() ? next : links->begin())->first;
     return last_contact_;
   }
@@ -499,7 +506,7 @@ private:
   [[nodiscard]] bool is_fulfilled(const waiting& caller) const {
     const auto* self = core_.self();
     if (caller.what == wish::voter)
-      return self != nullptr ? self->role == member_role::voter && (!joining_.is_busy() || votes_.has_failure)
+      return self != nullptr ? has_joined(self->role) && (!joining_.is_busy() || votes_.has_failure)
                              : !core_.known().version && !parts_.options.joins;
     if (caller.what == wish::left)
       return stored_;
@@ -541,9 +548,10 @@ private:
                                    + " partitions: no other voter outside maintenance can take them over yet"
                                : "does not answer, so it may still lead partitions");
     const auto* member = core_.known().find(caller.node);
-    auto role = member != nullptr ? std::string{to_string(member->role)} : "not a member";
-    auto text = parts_.links->short_name(caller.node) + " is still "
-                + (member != nullptr && member->role != member_role::leaving ? "a " : "") + role;
+    auto role = member == nullptr                      ? "not a member"
+                : member->role == member_role::leaving ? "leaving"
+                                                       : "a " + role_text(member->role);
+    auto text = parts_.links->short_name(caller.node) + " is still " + role;
     if (caller.what == wish::voter && member != nullptr && member->role == member_role::voter)
       text = parts_.links->short_name(caller.node) + " does not vote in all its partitions yet";
     const auto& join = joining_.present();

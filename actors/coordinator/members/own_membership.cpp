@@ -72,7 +72,9 @@ std::optional<member_change> own_membership::take_request() {
     change.zone = options_.zone;
     change.name = options_.name;
     change.client = options_.client;
+    change.read_only = options_.read_only;
     change.format = options_.format;
+    change.machine_version = options_.machine_version;
   }
   return change;
 }
@@ -99,7 +101,7 @@ bool own_membership::wants() const noexcept {
     return roster_.version || options_.joins;
   auto is_known = member->address == options_.self.address && member->zone == options_.zone
                   && member->name == options_.name && member->client == options_.client
-                  && member->format == options_.format;
+                  && member->format == options_.format && member->machine_version == options_.machine_version;
   return member->role != member_role::leaving && !is_known;
 }
 

@@ -24,6 +24,8 @@ struct member_options {
   duration unheard_max = std::chrono::seconds{8};
   duration backoff_min = std::chrono::milliseconds{200};
   duration backoff_max = std::chrono::seconds{5};
+  std::uint32_t machine_version = 1; ///< Version of the node's state machine.
+  bool read_only = false;            ///< True if the node joins as a read-only member.
 };
 
 class own_membership {

@@ -53,7 +53,7 @@ bool roster_manager::is_busy() const noexcept {
 std::vector<learner_progress> roster_manager::progress() const {
   std::vector<learner_progress> result;
   for (const auto& [id, node] : learners_)
-    result.push_back({id, node.close, groups_.size()});
+    result.push_back({id, node.close, groups_of(node)});
   return result;
 }
 
@@ -66,6 +66,7 @@ void roster_manager::forget() {
   groups_.clear();
   due_.clear();
   unsettled_ = 0;
+  watched_ = 0;
   others_may_change_ = false;
   system_is_last_ = false;
   system_as_is_.reset();
@@ -88,22 +89,26 @@ void roster_manager::follow_map() {
 
 /// The voters of a new partition may be those of an earlier roster, so its group gets a request as well.
 void roster_manager::follow_partitions() {
-  auto add = [this](partition_id id) {
+  auto add = [this](partition_id id, bool is_watched) {
+    if (auto found = groups_.find(id); found != groups_.end() && found->second.is_watched != is_watched)
+      drop_group(id);
     auto [added, is_new] = groups_.try_emplace(id);
     if (!is_new)
       return;
-    ++unsettled_;
+    added->second.is_watched = added->second.is_settled = is_watched;
+    ++(is_watched ? watched_ : unsettled_);
     set_due(id, added->second, now_);
   };
-  add(system_partition);
+  add(system_partition, false);
+  auto watches = std::ranges::any_of(map_->roster.members, joins_read_only);
   for (auto next = groups_.begin(); next != groups_.end();)
     if (auto id = (next++)->first; map_->was_removed(id)) // the map may have forgotten it
       drop_group(id);
   for (const auto& partition : map_->partitions) {
-    if (partition.state == partition_state::removed || partition.placement.is_placed())
+    if (partition.state == partition_state::removed || (partition.placement.is_placed() && !watches))
       drop_group(partition.id);
     else
-      add(partition.id);
+      add(partition.id, partition.placement.is_placed());
   }
 }
 
@@ -116,6 +121,7 @@ void roster_manager::drop_group(partition_id id) {
   set_settled(dropped, true);
   set_due(id, dropped, std::nullopt);
   requests_.drop(dropped.number);
+  watched_ -= dropped.is_watched ? 1 : 0;
   groups_.erase(found);
 }
 
@@ -128,8 +134,10 @@ void roster_manager::follow_roster() {
     requests_.drop(change_.number);
     change_ = {};
   }
-  group_goal goal{goal_.number + 1, roster.in_role(member_role::voter), roster.in_role(member_role::learner)};
-  if (goal.voters != goal_.voters || goal.learners != goal_.learners)
+  auto joining = roster.in_role(member_role::learner);
+  group_goal goal{goal_.number + 1, roster.in_role(member_role::voter),
+                  united(joining, roster.in_role(member_role::read_only)), joining};
+  if (goal.voters != goal_.voters || goal.learners != goal_.learners || goal.joining != goal_.joining)
     return begin_goal(std::move(goal));
   // Late goals of earlier leaders may still add a leaving member to partition 0's group. The group refuses them when it
   // has followed the roster from which that member is removed.
@@ -143,16 +151,16 @@ void roster_manager::follow_roster() {
 
 /// A group with an open request gets the new goal after its answer.
 void roster_manager::begin_goal(group_goal goal) {
-  std::erase_if(learners_, [&](const auto& entry) { return !std::ranges::binary_search(goal.learners, entry.first); });
-  for (auto id : goal.learners)
-    learners_.try_emplace(id);
+  std::erase_if(learners_, [&](const auto& entry) { return !std::ranges::binary_search(goal.joining, entry.first); });
+  for (auto id : goal.joining)
+    learners_[id].read_only = map_->roster.is_read_only(id);
   goal_ = std::move(goal);
   others_may_change_ = false;
   system_is_last_ = false;
   system_as_is_.reset();
   for (auto& [id, each] : groups_) {
     std::erase_if(each.close, [this](const auto& entry) { return !learners_.contains(entry.first); });
-    set_settled(each, false);
+    set_settled(each, each.is_watched);
     each.failures = 0;
     if (each.number == 0)
       set_due(id, each, now_);
@@ -193,6 +201,8 @@ void roster_manager::ask(partition_id id, group& asked_group) {
       what = asked::look;
       request = {id, false, {}, {}, {}};
     }
+  } else if (asked_group.is_watched) {
+    request = {id, false, {}, {}, {}};
   }
   asked_group.number = requests_.send({what, id, goal_.number, version_}, std::move(request));
 }
@@ -208,6 +218,8 @@ void roster_manager::reported(const purpose& request, const group_report& report
   reporter.number = 0;
   if (request.goal != goal_.number) // the goal has changed since
     return set_due(request.partition, reporter, now_);
+  if (reporter.is_watched)
+    return watched(request.partition, reporter, report);
   auto is_like = [&](const group_goal& goal) {
     return report.voters == goal.voters && report.learners == goal.learners;
   };
@@ -221,13 +233,7 @@ void roster_manager::reported(const purpose& request, const group_report& report
     return set_due(request.partition, reporter,
                    now_ + back_off(options_.backoff_min, options_.backoff_max, reporter.failures++));
   }
-  reporter.failures = 0;
-  for (const auto& [id, node] : learners_)
-    note_close(reporter, id, has_caught_up(report, id, options_.learner_promotion_lag));
-  if (!learners_.empty()) {
-    auto rounds = static_cast<std::int64_t>(groups_.size() / options_.requests_max);
-    set_due(request.partition, reporter, now_ + std::max(options_.poll_interval, options_.backoff_min * rounds));
-  }
+  note_learners(request.partition, reporter, report);
   if (request.what == asked::look) {
     system_as_is_ = {goal_.number, report.voters, report.learners};
     others_may_change_ = is_like(first_goal());
@@ -272,6 +278,28 @@ void roster_manager::set_due(partition_id id, group& updated, std::optional<time
 
 // -- learners -------------------------------------------------------------------------------------------------------
 
+std::size_t roster_manager::groups_of(const learner& node) const {
+  return groups_.size() - (node.read_only ? 0 : watched_);
+}
+
+void roster_manager::watched(partition_id id, group& reporter, const group_report& report) {
+  if (report.code == status::success)
+    return note_learners(id, reporter, report);
+  forget_close(reporter);
+  set_due(id, reporter, now_ + back_off(options_.backoff_min, options_.backoff_max, reporter.failures++));
+}
+
+void roster_manager::note_learners(partition_id id, group& reporter, const group_report& report) {
+  reporter.failures = 0;
+  for (const auto& [member, node] : learners_)
+    if (node.read_only || !reporter.is_watched)
+      note_close(reporter, member, has_caught_up(report, member, options_.learner_promotion_lag));
+  if (learners_.empty())
+    return;
+  auto rounds = static_cast<std::int64_t>(groups_.size() / options_.requests_max);
+  set_due(id, reporter, now_ + std::max(options_.poll_interval, options_.backoff_min * rounds));
+}
+
 /// The positions of learners are unknown until the group answers again.
 void roster_manager::forget_close(group& silent) {
   while (!silent.close.empty())
@@ -298,7 +326,7 @@ void roster_manager::note_close(group& reporter, node_id id, bool is_close) {
 }
 
 void roster_manager::update_run(learner& node) {
-  if (node.close < groups_.size()) {
+  if (node.close < groups_of(node)) {
     node.run_since.reset();
   } else if (!node.run_since) {
     node.run_since = now_;
@@ -339,7 +367,7 @@ std::optional<member_change> roster_manager::next_change() const {
   auto has_left = [this](node_id id) { return unsettled_ == 0 && !has_replicas(id); };
   auto may_promote = [this](const auto& entry) {
     const auto& [id, node] = entry;
-    return node.run_since && node.confirmed == groups_.size() && !(view_ && is_in_doubt(*view_, id));
+    return node.run_since && node.confirmed == groups_of(node) && !(view_ && is_in_doubt(*view_, id));
   };
   member_change result;
   if (auto gone = std::ranges::find_if(leaving_, has_left); gone != leaving_.end()) {

@@ -3,6 +3,8 @@
 ///  - A learner of the roster becomes a learner of each group. It is promoted in the roster, and then in each group,
 ///    when all leaders report it within `learner_promotion_lag` for the whole `learner_promotion_stable_window`, and
 ///    confirm it once more after that.
+///  - A read-only member stays a learner of each group, also after its promotion in the roster. That promotion also waits
+///    for the partitions with their own placement, which this class only *watches*.
 ///  - A leaving node is removed from each group, and then from the roster. Partitions with their own placement belong
 ///    to placement_core: this class only waits until they have moved.
 ///  - A node that was dead for `dead_member_eviction_grace` must leave, if enough others are alive (see
@@ -75,6 +77,7 @@ private:
     std::uint64_t number = 0; ///< Differs between goals.
     std::vector<node_id> voters;
     std::vector<node_id> learners;
+    std::vector<node_id> joining = {}; ///< Learners that wait for their promotion in the roster.
   };
 
   struct group {
@@ -83,6 +86,7 @@ private:
     std::optional<time_point> due;          ///< Time of the next request. Unset: none, or a request is open.
     bool is_settled = false;                ///< True if the group has reached the goal.
     std::map<node_id, std::uint64_t> close; ///< Learners within the lag, each with the last confirmed run.
+    bool is_watched = false; ///< True if it has its own placement. It gets no goal, and counts as settled.
   };
 
   /// A *run* is the time during which all groups report a learner within `learner_promotion_lag`.
@@ -91,6 +95,7 @@ private:
     std::optional<time_point> run_since; ///< Start of the run. Unset: some group reports the learner as too far behind.
     std::uint64_t run = 0;               ///< Number of the run.
     std::size_t confirmed = 0;           ///< Groups that have confirmed it after `learner_promotion_stable_window`.
+    bool read_only = false;              ///< True if the watched groups count as well.
   };
 
   enum class asked : std::uint8_t {
@@ -143,6 +148,9 @@ private:
   void set_due(partition_id id, group& updated, std::optional<time_point> when);
 
   // -- learners --
+  [[nodiscard]] std::size_t groups_of(const learner& node) const;
+  void watched(partition_id id, group& reporter, const group_report& report);
+  void note_learners(partition_id id, group& reporter, const group_report& report);
   void forget_close(group& silent);
   void note_close(group& reporter, node_id id, bool is_close);
   void update_run(learner& node);
@@ -166,6 +174,7 @@ private:
   std::map<partition_id, group> groups_;
   std::set<std::pair<time_point, partition_id>> due_; ///< The `due` of all groups.
   std::size_t unsettled_ = 0;                         ///< Number of groups that have not reached the goal.
+  std::size_t watched_ = 0;                           ///< Number of watched groups. 0 unless a read-only member joins.
   bool others_may_change_ = false;                    ///< True if partition 0's group has accepted the joining nodes.
   bool system_is_last_ = false;                       ///< True if only partition 0's group still has leaving nodes.
   std::optional<group_goal> system_as_is_; ///< Members of partition 0's group before it releases leaving nodes.

@@ -66,7 +66,7 @@ void balance_core::pump() {
   next_round_ = now_ + options_.leader_balancer_interval;
   is_asking_ = true;
   for (const auto& member : map_->roster.members)
-    if (!member.maintenance)
+    if (!member.maintenance && !member.read_only)
       requests_.send({{}, member.id, {}}, leader_load_request{}, member.id);
 }
 

@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "actors/common/node_sets.hpp"
 #include "actors/coordinator/placement/placement_planner.hpp"
 
 namespace kommander {
@@ -64,8 +65,8 @@ void placement_core::follow_map() {
     const auto* partition = map_->find(entry.first);
     return partition == nullptr || partition->placement.version != entry.second;
   });
-  for (auto id : std::vector<partition_id>(known_.begin(), known_.end()))
-    if (map_->was_removed(id)) // the map may have forgotten it
+  for (auto next = known_.begin(); next != known_.end();)
+    if (auto id = (next++)->first; map_->was_removed(id)) // the map may have forgotten it
       drop(id);
   for (const auto& partition : map_->partitions)
     look_at(partition);
@@ -81,11 +82,12 @@ void placement_core::look_at(const partition_info& partition) {
     return drop(partition.id);
   if (!placement.is_placed())
     return; // until the planned step is applied
-  auto is_new = known_.insert(partition.id).second;
+  auto is_new = known_[partition.id] != placement.version;
   auto found = slots_.find(partition.id);
   if (found == slots_.end()) {
-    // Each leader checks a settled group once, because late requests of an earlier leader may have changed it. If some
-    // replicas are not on voters, the partition will move, and this request could make the group wait for lost nodes.
+    // Each leader checks each settled placement once: read-only members change it, and so may late requests of an
+    // earlier leader. If some replicas are not on voters, the partition will move, and this request could make the group
+    // wait for lost nodes.
     auto is_on_voter = [this](node_id id) {
       const auto* member = map_->roster.find(id);
       return member != nullptr && member->role == member_role::voter;
@@ -151,11 +153,13 @@ void placement_core::drive(partition_id id, slot& changing) {
 
 group_request placement_core::goal_of(const partition_info& partition) {
   const auto& placement = partition.placement;
-  group_request result{partition.id, true, placement.replicas, {}, {}, placement.version};
+  group_request result{partition.id, true, placement.replicas, placement.read_only, {}, placement.version};
   if (placement.phase != placement_phase::adding)
     return result;
   result.voters = placement.former;
-  std::ranges::set_difference(placement.replicas, placement.former, std::back_inserter(result.learners));
+  std::vector<node_id> added;
+  std::ranges::set_difference(placement.replicas, placement.former, std::back_inserter(added));
+  result.learners = united(added, placement.read_only);
   return result;
 }
 
@@ -166,11 +170,14 @@ void placement_core::reported(const partition_info& partition, slot& changing, c
     return again_later(partition.id, changing);
   changing.failures = 0;
   if (partition.placement.phase == placement_phase::settled) {
+    known_[partition.id] = partition.placement.version;
     slots_.erase(partition.id);
     return;
   }
-  // Only `adding` has learners. In `switching`, the new voters are enough.
-  auto is_close = [&](node_id id) { return has_caught_up(report, id, options_.learner_promotion_lag); };
+  // Only `adding` waits for learners. In `switching`, the new voters are enough.
+  auto is_close = [&](node_id id) {
+    return map_->roster.is_read_only(id) || has_caught_up(report, id, options_.learner_promotion_lag);
+  };
   changing.is_reached = std::ranges::all_of(goal.learners, is_close);
   set_due(partition.id, changing, changing.is_reached ? now_ : now_ + options_.poll_interval);
 }
@@ -179,8 +186,9 @@ void placement_core::reported(const partition_info& partition, slot& changing, c
 
 void placement_core::plan() {
   auto balances = false;
+  auto is_voter_in_maintenance = [](const member_info& member) { return member.maintenance && !member.read_only; };
   if (!options_.enable_replica_balancer || known_.empty() || !slots_.empty() || !is_stable()
-      || !map_->roster.in_maintenance().empty()) {
+      || std::ranges::any_of(map_->roster.members, is_voter_in_maintenance)) {
     calm_since_.reset();
   } else {
     calm_since_ = calm_since_.value_or(now_);
@@ -205,7 +213,7 @@ void placement_core::plan() {
       continue;
     }
     changing.version = step.expected;
-    known_.insert(step.partition);
+    known_.try_emplace(step.partition);
     planned_.emplace(step.partition, step.expected);
     propose(changing, std::move(step));
   }

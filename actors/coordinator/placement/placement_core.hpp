@@ -6,6 +6,8 @@
 ///    replaced.
 ///  - `switching`: the group changes its voters in one joint step.
 ///  - `settled`: the step is committed. Only now the former nodes may drop the partition.
+///
+/// Read-only members are learners in each phase, and no phase waits for them.
 #pragma once
 
 #include <set>
@@ -69,8 +71,9 @@ private:
   placement_options options_;
   std::map<partition_id, slot> slots_;
   std::set<std::pair<time_point, partition_id>> due_; ///< The `due` of all slots.
-  std::set<partition_id> known_;                      ///< Placed partitions with a slot, now or earlier.
-  std::map<partition_id, map_version> planned_;       ///< Proposed moves that the map does not show yet.
+  /// Placed partitions, each with the last settled placement that its group has confirmed. 0: none.
+  std::map<partition_id, map_version> known_;
+  std::map<partition_id, map_version> planned_; ///< Proposed moves that the map does not show yet.
   bool plan_is_old_ = false;
   time_point plan_not_before_{};
   std::optional<time_point> calm_since_; ///< Time since which nothing has changed. Unset: something changes now.

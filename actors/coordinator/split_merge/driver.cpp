@@ -121,10 +121,11 @@ void split_merge_driver::pump() {
   if (!term_)
     return;
   if (may_begin_cluster() && may_send(initializing_))
-    initializing_.number =
-      requests_.send({}, control_proposal{system_partition,
-                                          encode(map_initialize{options_.initial_partitions, options_.initial_members,
-                                                                options_.replication_factor, options_.cluster})});
+    initializing_.number = requests_.send(
+      {},
+      control_proposal{system_partition,
+                       encode(map_initialize{options_.initial_partitions, options_.initial_members,
+                                             options_.replication_factor, options_.cluster, first_machine_version_})});
   // Fenced keys accept no writes, so operations that have fenced come first.
   for (auto copying : {true, false})
     for (auto& [id, progress] : drives_)
@@ -266,6 +267,7 @@ void split_merge_driver::import_part(const operation_info& operation, operation_
   change.library = part.library;
   change.data = part.data;
   change.last = part.last;
+  change.machine_version = map_->machine_version;
   progress.control.number =
     requests_.send({request_kind::import, operation.id}, control_proposal{operation.target, encode(change)});
 }

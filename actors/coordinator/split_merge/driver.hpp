@@ -39,6 +39,11 @@ public:
   void answered(std::uint64_t number, const control_result& result);
   void answered(std::uint64_t number, const range_part& part);
 
+  /// Sets the version of the state machine with which a new cluster begins.
+  void begin_with_version(std::uint32_t version) noexcept {
+    first_machine_version_ = version;
+  }
+
   std::vector<duty_request> take_requests() {
     return requests_.take_new();
   }
@@ -122,6 +127,7 @@ private:
   void again_later(repeated_request& request) const;
 
   coordinator_options options_;
+  std::uint32_t first_machine_version_ = 1;
   raft_term last_term_;      ///< Term of the last copy.
   std::uint64_t copies_ = 0; ///< Attempts to copy in `last_term_`.
   repeated_request initializing_;

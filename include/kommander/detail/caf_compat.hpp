@@ -63,6 +63,9 @@ using answer_handler = std::function<void(message_content* answer, const caf::er
 /// Gives an error to the handlers of all requests that `self` has sent and that have no answer yet. `quit` would drop them.
 void fail_open_requests(caf::scheduled_actor& self);
 
+/// Refuses a `function` that waits for actors, on a thread that these actors may need. `instead`: first remedy, or empty.
+result<done> may_block(std::string_view function, std::string_view instead = {});
+
 // -- errors ---------------------------------------------------------------------------------------------------------
 
 /// Returns the text of an error.

@@ -33,7 +33,6 @@
 #include <variant>
 #include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/formats.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/types.hpp"

@@ -5,7 +5,6 @@
 #include <variant>
 #include <vector>
 
-#include "kommander/bytes.hpp"
 #include "kommander/entry.hpp"
 #include "kommander/types.hpp"
 
@@ -79,6 +78,7 @@ struct heartbeat_reply {
   bool quarantined = false;   ///< True if the sender's log may lack acknowledged entries, and it has not caught up.
   bool machine_hangs = false; ///< True if the sender's state machine hangs, has thrown, or still restores.
   bool disk_full = false;     ///< True if the sender has used up the room on its disk, except for the reserve.
+  bool wants_state = false;   ///< True if the sender wants a snapshot, although it may have all entries.
 
   friend bool operator==(const heartbeat_reply&, const heartbeat_reply&) = default;
 };

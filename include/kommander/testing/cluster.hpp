@@ -4,7 +4,7 @@
 ///
 ///   kommander::testing::cluster cluster{[](caf::actor_system& system, std::size_t) { return spawn_bank(system); }};
 ///   cluster.start_all();
-///   auto sent = cluster.call(1, kommander::propose{kommander::partition_id{1}, "transfer", "ann bob 5"});
+///   auto sent = cluster.call(1, kommander::propose{.type = "deposit", .payloads = "ann 5", .key = "ann"});
 ///   cluster.crash(cluster.leader_of(kommander::partition_id{1}));
 ///   cluster.check_replicas();
 #pragma once
@@ -41,9 +41,12 @@ struct cluster_options {
   std::function<void(caf::actor_system_config&)> setup = {};
   /// Returns the log of node `number`, which keeps it over restarts. Default: a log in memory.
   std::function<wal_factory(std::size_t number)> log = {};
+  /// Called after each start of node `number`, for example to call `spawn_on_leader`. Optional.
+  std::function<void(const raft_actor& node, std::size_t number)> started = {};
 };
 
 /// Starts the state machine of node `number`. Called at each start of the node: a crash loses the state machine.
+/// The actor must not be detached.
 using machine_maker = std::function<machine_handle(caf::actor_system& system, std::size_t number)>;
 
 /// Answer that may still be missing.
@@ -100,6 +103,9 @@ public:
   /// Adds a node with an empty log, and returns its number. The node does not run yet. When it starts, it joins through
   /// the running nodes.
   std::size_t add_node();
+
+  /// Adds a read-only member and starts it. Returns its number when it has caught up, and throws if it cannot join.
+  std::size_t join_read_only_node();
 
   /// Stops a running node in order.
   operation_result stop(node_number number);
@@ -158,12 +164,16 @@ public:
 
   /// Sends a request to a node, and runs until its answer arrives. Throws if the node does not run.
   template <class Request>
-  call_result<answer_of<Request>> call(node_number number, Request request) {
-    auto open = ask<answer_of<Request>>(node(number), std::move(request));
-    scheduler.run_until([&] { return open->done(); }, std::chrono::minutes{10});
-    if (open->error && cafx::is_status_error(*open->error))
-      return result<answer_of<Request>>{failure_of(*open->error)}; // the node has refused the request
-    return checked(await(open));
+  call_result<kommander::detail::reply_type<Request>> call(node_number number, Request request) {
+    if constexpr (!kommander::detail::is_sendable<raft_actor, Request>) {
+      return result<kommander::detail::reply_type<Request>>{kommander::detail::report_mistake<raft_actor, Request>()};
+    } else {
+      auto open = ask<answer_of<Request>>(node(number), std::move(request));
+      scheduler.run_until([&] { return open->done(); }, std::chrono::minutes{10});
+      if (open->error && cafx::is_status_error(*open->error))
+        return result<answer_of<Request>>{failure_of(*open->error)}; // the node has refused the request
+      return checked(await(open));
+    }
   }
 
   /// Runs until `condition` holds. It may call and ask nodes. Throws `what` after `limit` of virtual time.
@@ -208,7 +218,8 @@ public:
   /// and called as soon as the answer arrives.
   pending_ptr<propose_result> propose_later(node_number number, partition_id partition, std::string type,
                                             std::string payload,
-                                            std::function<void(const propose_result&)> answered = {});
+                                            std::function<void(const propose_result&)> answered = {},
+                                            request_key key = {});
 
   /// Returns the node that leads `partition` and accepts proposals, according to a majority of its voters. Waits for
   /// it, and throws after a minute.
@@ -216,14 +227,21 @@ public:
 
   /// Repeats a proposal at the current leader until it is acknowledged, with 50 ms between two attempts. Also repeats
   /// it after an unknown outcome, so the entry may be committed more than once. Throws after 1,000 attempts, and at
-  /// once if the proposal is invalid.
-  void propose_surely(partition_id partition, const std::string& type, const std::string& payload);
+  /// once if the proposal is invalid or refused. Returns the result of the last attempt.
+  propose_result propose_surely(partition_id partition, const std::string& type, const std::string& payload,
+                                request_key key = {});
+
+  /// The same in the partition that owns `key`. A `divisible_state_machine` takes no proposal without its key.
+  propose_result propose_surely(request_key key, const std::string& type, const std::string& payload);
 
   // -- checks -------------------------------------------------------------------------------------------------------
 
-  /// Waits until all running members have applied the same entries. Throws unless their state machines applied the
-  /// same entries in the same order, each once, including every acknowledged one, in all partitions. For a
-  /// `full_state_machine`, the check begins after its state at the start or at its last import.
+  /// Waits until all running members have applied the same entries. Throws unless all of this holds in all partitions:
+  ///  - The state machines have applied the same entries in the same order, each once, including every acknowledged one.
+  ///    For a `full_state_machine`, this begins after its state at the start or at its last import.
+  ///  - Each entry has the same `entry_result` on all nodes, and after each restart.
+  ///  - The state machines that export have the same state: the same bytes, or the same `state_chunk::digest`.
+  ///  - A `divisible_state_machine` has no data of keys that its partition does not own.
   virtual void check_replicas();
 
   /// Throws `what` unless `condition` holds.
@@ -260,6 +278,10 @@ private:
   [[nodiscard]] std::size_t replicas_of(partition_id partition);
   [[nodiscard]] std::vector<std::size_t> hosts_of(partition_id partition) const;
   [[nodiscard]] std::string difference();
+  [[nodiscard]] std::string entry_difference(partition_id partition);
+  [[nodiscard]] std::string result_difference(partition_id partition) const;
+  [[nodiscard]] std::string state_difference(partition_id partition);
+  [[nodiscard]] std::string foreign_keys(partition_id partition);
 
   machine_maker machines_;
   cluster_options options_;

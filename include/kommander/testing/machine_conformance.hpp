@@ -28,10 +28,11 @@ struct machine_conformance_fixture {
   /// Deletes the stored data of both nodes. Called before each case.
   std::function<void()> clear;
 
-  /// Returns a type and a payload for entry `number`, from 1. The entries should use all commands of the application.
+  /// Returns entry `number`, from 1, with type and payload. For a `divisible_state_machine` it also has the `key_hash`
+  /// of its proposal: `route_key(key)`. The entries should use all commands of the application, and several keys.
   std::function<entry(std::uint64_t number)> make_entry;
 
-  /// Questions to the state machine. Together, the answers show the whole state. Needs a `query_handler`.
+  /// Questions to the state machine. Together, the answers show the whole state.
   std::vector<bytes> questions;
 
   std::uint64_t entries = 100; ///< Number of entries of each case, at least 10.

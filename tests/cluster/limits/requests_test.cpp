@@ -124,7 +124,7 @@ CAF_TEST(a list of tickets ends at its maximum and names the total) {
   CAF_CHECK(listed.reason.empty() && listed.tickets.back().ticket == newest);
 }
 
-CAF_TEST(a repetition loses the reason of its refusal after 4096 later ones) {
+CAF_TEST(a repetition loses its result after four mebibytes of later ones) {
   cluster_test::machine_hooks hooks;
   hooks.refuse = [](const entry& next) {
     return next.type == "t" ? std::optional{std::string(2000, 'r')} : std::nullopt;
@@ -135,16 +135,17 @@ CAF_TEST(a repetition loses the reason of its refusal after 4096 later ones) {
   request.sequence = 1;
   auto first = x.answer(1, request);
   CAF_CHECK_EQUAL(first.reason.size(), 1024u);
-  auto refuse_more = [&](std::size_t count) {
-    for (std::size_t i = 0; i < count; i += 1000)
-      x.answer(1, propose_batch{p, {1000, {"t", bytes{"x"}}}});
+  std::uint64_t last_client = 100;
+  auto refuse_more = [&](std::size_t sessions) { // 64 KiB each
+    for (std::size_t i = 0; i < sessions; ++i)
+      x.answer(1, propose_batch{p, {64, {"t", bytes{"x"}}}, client_id{++last_client}, 1});
     x.answer(1, entry_of());
   };
-  refuse_more(4000);
-  CAF_CHECK(x.answer(1, request).reason == first.reason);
-  refuse_more(1000);
+  refuse_more(55);
+  CAF_CHECK(says(x.answer(1, request), status::refused, first.reason));
+  refuse_more(10);
   auto again = x.answer(1, request);
-  CAF_CHECK(again.code == status::success && again.index == first.index && again.reason.empty());
+  CAF_CHECK(says(again, status::result_lost, "no longer known") && again.index == first.index);
   CAF_CHECK(x.answer(1, entry_of()).reason == first.reason);
 }
 

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "examples/ctl/comparison.hpp"
 #include "tests/process/harness/program.hpp"
 
 using namespace process_test;
@@ -40,6 +41,7 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
     {"transfer"},
     {"transfer", "-1"},
     {"remove-member"},
+    {"reseed", "n1"},
     {"create", "--keys", "1"},
     {"split"},
     {"split", "1", "--at", "0"},
@@ -48,6 +50,7 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
     {"replication"},
     {"cancel"},
     {"propose", "1", "Said"},
+    {"propose", "any", "Said", "hello"},
     {"query", "1"},
     {"query", "1", "x", "--policy", "all"},
     {"inspect"},
@@ -62,6 +65,26 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
   }
   CAF_CHECK(run({"status", "--node", "somewhere"}).says("somewhere"));
   CAF_CHECK(run({"inspect", "--wal-path", "x", "--members", "n1"}).says("name@host:port"));
+}
+
+CAF_TEST(the order of an export alone makes no replicas different) {
+  using ctl::likeness;
+  auto verdict = [](const std::string& libraries, const std::string& exports, const std::string& records) {
+    std::vector<ctl::state_digests> all;
+    for (std::size_t i = 0; i < libraries.size(); ++i)
+      all.push_back({"n" + std::to_string(i + 1), {libraries[i]}, {exports[i]}, {records[i]}});
+    return ctl::judge(all);
+  };
+  const std::vector<std::string> second{"n2"};
+  CAF_CHECK(verdict("lll", "aaa", "000").found == likeness::same);
+  CAF_CHECK(verdict("lll", "abc", "777").found == likeness::same);
+  CAF_CHECK(verdict("lll", "aba", "000").found == likeness::unknown);
+  for (const auto& each : {verdict("lll", "abc", "787"), verdict("lll", "abc", "707"), verdict("lml", "aaa", "000")}) {
+    CAF_CHECK(each.found == likeness::different);
+    CAF_CHECK(each.minority() == second);
+  }
+  CAF_CHECK(verdict("lll", "abc", "789").minority().empty());
+  CAF_CHECK(verdict("ll", "ab", "78").minority().empty());
 }
 
 CAF_TEST(commands for a stopped node create no log at a mistyped path) {

@@ -356,6 +356,7 @@ private:
     switch (outcome(x.code)) {
       case proposal_outcome::applied: settle(id, fate::acknowledged, x.index.value()); break;
       case proposal_outcome::not_applied: settle(id, fate::refused, 0); break;
+      case proposal_outcome::refused: // the ledger refuses no entry, but the log has it
       case proposal_outcome::unknown: settle(id, fate::unknown, 0); break;
     }
     // A node that has refused will refuse again. The next attempt is after the next pulse, possibly to another node.

@@ -84,6 +84,15 @@ using load_actor =
                          std::uint64_t(send_to), totals(get_totals), ledger(get_ledger),
                          kommander::raft_actor(get_handle), void(client_port_moved), void(connected), void(pulse)>;
 
+// For `call_unchecked`; only declared.
+totals answer_to(const await_progress&);
+totals answer_to(const drain&);
+totals answer_to(const get_totals&);
+marks answer_to(const set_marks&);
+std::uint64_t answer_to(const send_to&);
+ledger answer_to(const get_ledger&);
+kommander::raft_actor answer_to(const get_handle&);
+
 /// Node with its address for clients.
 struct target {
   kommander::node_id id;

@@ -114,8 +114,8 @@ write_result repeat_and_vanish(caf::actor_system& system, const kommander::clien
                                const kv::transaction& work, std::mt19937_64& random) {
   auto microseconds = std::chrono::system_clock::now().time_since_epoch() / 1us;
   kommander::propose request{.type = kv::transaction_type,
-                             .payloads = kommander::bytes{kv::encode(work)},
-                             .key_hash = *work.key_hash(),
+                             .payloads = kommander::encode(work),
+                             .key = kommander::request_key::of_hash(*work.key_hash()),
                              .client = kommander::client_id{random()},
                              .sequence = static_cast<std::uint64_t>(microseconds)};
   write_result known = kommander::failure{kommander::status::errored, "no node accepts a connection"};

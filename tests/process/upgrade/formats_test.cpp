@@ -127,9 +127,11 @@ std::map<std::string, sample> samples_between_nodes() {
   const hlc_timestamp ticket{7 << 22, 1};
   for (const auto& [name, what] : std::map<std::string, application_request>{
          {"batch", propose_batch{partition_id{1}, {{"Order", text("one")}}}},
-         {"commit", commit_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
-         {"rollback", rollback_proposal{.partition = partition_id{1}, .ticket = ticket, .key_hash = 77}},
+         {"commit", commit_proposal{.partition = partition_id{1}, .ticket = ticket, .key = request_key::of_hash(77)}},
+         {"rollback",
+          rollback_proposal{.partition = partition_id{1}, .ticket = ticket, .key = request_key::of_hash(77)}},
          {"checkpoint", checkpoint{partition_id{1}}},
+         {"worker", worker_request{partition_id{1}, "mail", text("one")}},
          {"query", query{partition_id{1}, text("one")}}})
     all["node_request_" + name] = sample_of(node_request{forwarded_request{what}}, decode_node_request);
   node_status node;
@@ -231,6 +233,7 @@ state_machine::behavior_type counter(state_machine::pointer, std::shared_ptr<std
       *count += x.partition ? x.entries.size() : 0;
       return applied{};
     },
+    no_queries,
   };
 }
 

@@ -22,32 +22,92 @@ struct app_config : caf::actor_system_config {
   }
 };
 
+/// Three nodes in real time, with the stock in folders.
+class shop {
+public:
+  shop() {
+    static_discovery members;
+    for (const auto* name : {"n1", "n2", "n3"})
+      members.members.push_back({derive_node_id(name), {"127.0.0.1", 0}});
+    for (const auto* name : {"n1", "n2", "n3"}) {
+      auto settings = raft_config::quick();
+      settings.node_name = name;
+      settings.log_level = "error";
+      settings.enable_leader_balancer = false;
+      auto machine = spawn_keyed_state<stock>(system_, {.folder = directory_ / name, .save_every = 1});
+      nodes_[derive_node_id(name)] =
+        spawn_raft(system_, settings, {memory_wal(), in_process_transport(network_), members}, machine).value();
+    }
+    asked_ = nodes_.begin()->second;
+    for (const auto& [id, node] : nodes_)
+      CAF_REQUIRE(call(node, query{.key = "apples", .timeout = std::chrono::minutes{1}}));
+  }
+
+  ~shop() {
+    for (const auto& [id, node] : nodes_)
+      caf::anon_send_exit(node, caf::exit_reason::kill);
+  }
+
+  /// Cuts the leader of partition 1 off, and returns another node, which does not know that yet.
+  const raft_actor& after_failure() {
+    network_->heal();
+    auto leader = call(asked_, wait_for_leader{partition_id{1}})->leader.id;
+    for (const auto& [id, node] : nodes_) // the former leader catches up
+      CAF_REQUIRE(call(node, query{.partition = partition_id{1}, .policy = read_policy::follower}));
+    network_->isolate(leader);
+    return asked_ = nodes_.begin()->first != leader ? nodes_.begin()->second : nodes_.rbegin()->second;
+  }
+
+private:
+  test::temporary_directory directory_{true};
+  app_config config_;
+  caf::actor_system system_{config_};
+  std::shared_ptr<in_process_network> network_ = in_process_network::make();
+  std::map<node_id, raft_actor> nodes_;
+  raft_actor asked_;
+};
+
+std::string text_of(const result<propose_result>& sold) {
+  return sold ? "rest " + std::string{sold->answer.view()} : std::string{to_string(sold.error().code)};
+}
+
 } // namespace
 
-CAF_TEST(the examples of the reference work) {
-  app_config config;
-  caf::actor_system system{config};
-  raft_parts parts{memory_wal(), in_process_transport(in_process_network::make()), {}};
-  auto node = spawn_raft(system, raft_config::quick(), std::move(parts), spawn_keyed_state<stock>(system));
-  CAF_REQUIRE(node);
-  CAF_CHECK_EQUAL(deliver(*node), 2u);
-  CAF_CHECK(reserve_and_buy(*node, true));
-  CAF_CHECK(reserve_and_buy(*node, false));
-  CAF_CHECK_EQUAL(pieces_of(*node, "apples"), "27");
-  CAF_CHECK_EQUAL(buy(*node, 1000), "there are only 27 pieces");
-  CAF_CHECK(buy_once(*node, 7, 1));
-  CAF_CHECK(buy_once(*node, 7, 1)); // sent again
-  CAF_CHECK_EQUAL(pieces_of(*node, "apples"), "26");
-  CAF_CHECK(forget_the_past(*node));
-  CAF_CHECK(split_stock(*node) == partition_id{2});
-  CAF_CHECK_EQUAL(pieces_of(*node, "apples") + " " + pieces_of(*node, "pears"), "26 20");
-  CAF_CHECK(call(*node, stop{}));
+CAF_TEST(the examples of the reference work while leaders fail) {
+  shop x;
+  CAF_CHECK_EQUAL(deliver(x.after_failure(), "apples", {20, 10}), 2u);
+  CAF_CHECK_EQUAL(deliver(x.after_failure(), "pears", {20, -21}), 1u);
+  CAF_CHECK_EQUAL(buy(x.after_failure(), 3), "sold, the rest is 27");
+  CAF_CHECK_EQUAL(buy(x.after_failure(), 1000), "not sold: there are only 27 pieces");
+  CAF_CHECK_EQUAL(pieces_of(x.after_failure(), "apples"), "27");
+  const auto node = x.after_failure();
+  CAF_CHECK_EQUAL(pieces_of(node, "pears"), "20");
+  CAF_CHECK(forget_the_past(node));
+  CAF_CHECK(split_stock(x.after_failure()) == partition_id{2});
+  CAF_CHECK_EQUAL(pieces_of(x.after_failure(), "apples"), "27");
+  CAF_CHECK_EQUAL(pieces_of(x.after_failure(), "pears"), "20");
+}
+
+CAF_TEST(the examples of the reference sell no apple twice) {
+  shop x;
+  auto confirmed = [] { return true; };
+  CAF_CHECK_EQUAL(deliver(x.after_failure(), "apples", {4}), 1u);
+  CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), [] { return false; })), "operation_cancelled");
+  CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), confirmed)), "rest 1");
+  CAF_CHECK_EQUAL(text_of(buy_if_confirmed(x.after_failure(), confirmed)), "refused");
+  auto now = std::chrono::system_clock::now().time_since_epoch();
+  auto number = static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+  for (auto attempt = 0; attempt < 2; ++attempt) { // with apples in stock, the repetitions have the same results
+    CAF_CHECK_EQUAL(text_of(buy_once(x.after_failure(), client_id{7}, number)), "rest 0");
+    CAF_CHECK_EQUAL(text_of(buy_once(x.after_failure(), client_id{7}, number + 1)), "refused");
+    CAF_CHECK_EQUAL(deliver(x.after_failure(), "apples", {5}), 1u);
+  }
+  CAF_CHECK_EQUAL(pieces_of(x.after_failure(), "apples"), "10");
 }
 
 CAF_TEST(the tests of the reference pass) {
   test::temporary_directory directory;
   test_stock();
-  test_mailer();
   test_snapshot(directory / "snapshot");
   app_config config;
   caf::actor_system system{config};

@@ -170,7 +170,12 @@ complaints check_includes(const source_tree& tree) {
       else if (target && !may_include(zone_of(path), zone_of(*target)))
         out.push_back(path + " includes " + *target + "; " + zone_of(path) + "/ must not know " + zone_of(*target)
                       + "/");
+      else if (target && path.starts_with("examples/") && target->starts_with("include/kommander/detail/"))
+        out.push_back(path + " includes " + *target + "; an example uses only the public headers");
     }
+    for (const auto* word : {"byte_writer", "byte_reader", "kommander::detail", " detail::"})
+      if (path.starts_with("examples/") && text.find(word) != std::string::npos)
+        out.push_back(path + " uses " + word + "; an example uses only the public interface");
   }
   return out;
 }

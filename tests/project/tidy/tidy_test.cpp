@@ -227,6 +227,9 @@ CAF_TEST(an include of a folder that must not be known is found) {
   expect_one(check_includes(tree), "raft/ must not know node/");
   tree = {{"examples/e.cpp", "// #include \"net/d.hpp\"\n#include \"kommander/nowhere.hpp\"\n"}, {"net/d.hpp", ""}};
   expect_one(check_includes(tree), "no file of ours");
+  tree = {{"examples/e.cpp", "#include <kommander/detail/f.hpp>\n"}, {"include/kommander/detail/f.hpp", ""}};
+  expect_one(check_includes(tree), "only the public headers");
+  expect_one(check_includes({{"examples/e.cpp", "byte_writer out{data};\n"}}), "only the public interface");
 }
 
 CAF_TEST(a core that reaches a clock or CAF through another header is found) {

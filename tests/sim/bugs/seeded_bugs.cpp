@@ -23,6 +23,11 @@ const std::vector<seeded_bug>& seeded_map_bugs() {
   static const std::vector<seeded_bug> all{
 #include "map_bugs.inc"
     {"fence-is-not-checked", "A leader appends without a check of the ownership."},
+    {"stored-results-are-ignored", "After a restart, the entries in the state machine count as answered with nothing."},
+    {"term-is-not-checked", "A leader appends a proposal that expects another term."},
+    {"term-is-judged-too-early", "A new leader answers term_changed before it knows the entries of the former term."},
+    {"older-machine-applies", "A state machine gets entries of a version that it lacks."},
+    {"version-is-that-of-the-commit", "Entries get the version of the last committed entry, and not their own."},
     {"fence-counts-when-applied", "A leader checks the applied ownership, without the changes that it has appended."},
   };
   return all;

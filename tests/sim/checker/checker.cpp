@@ -494,6 +494,7 @@ void checker::check_replies(view& x, node_id node, partition_id partition, const
         ++dose_.refused;
         require(!request->first, "tells a caller that its entry was not appended although it was");
         break;
+      case proposal_outcome::refused: require(false, "refuses an entry in place of the state machine"); break;
       case proposal_outcome::unknown: ++dose_.unknown; break;
     }
   }
@@ -508,6 +509,7 @@ void checker::check_read_answer(const view& x, partition_id partition, const cli
     return;
   }
   ++(of_leader ? dose_.leader_reads : dose_.follower_reads);
+  dose_.read_only_reads += plan_.is_read_only(request.node) ? 1 : 0;
   // Linearizability: all results that a client could have seen before the request are at or below the index of the
   // read.
   require(reply.index >= request.committed, "a read misses what was committed before it was asked");

@@ -90,7 +90,7 @@ public:
   void sleeps(node_id node, partition_id partition, const raft_core& core);
 
   /// The state machine has durably imported a state up to `index`, with the hash `chain`, or has refused it.
-  void imported(node_id node, partition_id partition, log_index index, std::uint64_t chain);
+  void imported(node_id node, partition_id partition, log_index index, std::uint64_t chain, bool is_reseed = false);
   void not_imported(node_id node, partition_id partition);
 
   /// Returns the entries that a snapshot replaces, for a disk.
@@ -148,6 +148,7 @@ private:
     std::uint64_t chain = 0;    ///< Hash over the applied entries.
     bool may_fail = false;
     bool importing = false; ///< True after the core has delivered the last part of a snapshot.
+    log_index reseeded;     ///< Index of the last state that a reseed has imported.
     raft_term led;          ///< Last term in which it was a leader.
     raft_term judged;       ///< Last term in which its election was checked.
     group_pointer first_group;

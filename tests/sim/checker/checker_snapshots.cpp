@@ -5,16 +5,17 @@
 
 namespace kommander::sim {
 
-void checker::imported(node_id node, partition_id partition, log_index index, std::uint64_t chain) {
+void checker::imported(node_id node, partition_id partition, log_index index, std::uint64_t chain, bool is_reseed) {
   auto& x = view_of(node, partition);
   const auto& history = history_of(partition);
   auto name = "node " + to_string(node) + " partition " + to_string(partition) + ": ";
   if (index > history.committed() || chain != history.chain_at(index))
     throw violation{name + "imports a state that no replica had at " + to_string(index)};
-  if (index <= x.applied || x.applied != x.handed_out)
+  if ((is_reseed ? index < x.applied : index <= x.applied) || x.applied != x.handed_out)
     throw violation{name + "imports a state over a newer one, or over what is still being applied"};
   x.applied = x.handed_out = index;
   x.chain = chain;
+  x.reseeded = is_reseed ? index : x.reseeded;
   x.importing = false;
 }
 
@@ -47,7 +48,8 @@ void checker::check_install(view& x, partition_id partition, const raft_core& co
   dose_.kept_tails += made.keeps_tail ? 1 : 0;
   require(out.needs_write(), "a boundary comes without a write");
   require(index <= x.applied, "the log goes on after what the state machine does not hold");
-  require(index > x.commit, "a snapshot takes the place of what is known to be committed");
+  require(index > x.commit || (index == x.reseeded && made.keeps_tail),
+          "a snapshot takes the place of what is known to be committed");
   require(index <= history.committed() && history.commit_at(index).term == made.position.term,
           "the log goes on after an entry that is not committed");
   auto& configurations = committed_configurations_[partition.value()];

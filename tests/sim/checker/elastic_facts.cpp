@@ -1,6 +1,7 @@
 #include "tests/sim/checker/elastic_facts.hpp"
 
 #include <functional>
+#include <utility>
 
 #include "tests/sim/checker/violation.hpp"
 
@@ -31,12 +32,17 @@ void elastic_facts::check_equal(std::vector<std::uint64_t>& known, partition_id 
 }
 
 void elastic_facts::committed(partition_id partition, const entry& x, const replicated_state& after) {
-  check_equal(states_[partition.value()], partition, x.index, std::string{after.encode().view()},
+  check_equal(states_[partition.value()], partition, x.index, std::string{after.encode_common().view()},
               partition ? "the library's state" : "the partition map");
   auto& seen = seen_[partition.value()];
   if (x.index != seen + 1)
     return;
   seen = x.index;
+  if (const auto& fence = after.owner().fence();
+      fence
+      && fenced_versions_.try_emplace(fence->operation, after.machine_version()).first->second
+           != after.machine_version())
+    throw violation{name(partition) + ": entry " + to_string(x.index) + " changes the version of fenced keys"};
   if (!partition && after.map().map().version > map_->version)
     follow_map(after.map().map());
   if (partition && x.kind == entry_kind::control)
@@ -47,8 +53,29 @@ void elastic_facts::committed(partition_id partition, const entry& x, const repl
 }
 
 void elastic_facts::installed(partition_id partition, const replicated_state& state) {
-  check_equal(states_[partition.value()], partition, state.index(), std::string{state.encode().view()},
+  check_equal(states_[partition.value()], partition, state.index(), std::string{state.encode_common().view()},
               "what a snapshot has brought");
+}
+
+void elastic_facts::delivers(partition_id partition, const entry& x, std::uint32_t version, std::uint32_t own) {
+  auto require = [&](bool condition, const char* other, std::uint32_t number) {
+    if (!condition)
+      throw violation{name(partition) + ": entry " + to_string(x.index) + " is applied under version "
+                      + std::to_string(version) + ", but " + other + " has version " + std::to_string(number)};
+  };
+  require(version <= own, "the state machine", own);
+  require(version <= map_->machine_version, "the map", map_->machine_version);
+  require(version >= first_versions_[partition], "the map at its creation", first_versions_[partition]);
+  auto [first, is_first] = versions_.try_emplace({partition, x.index}, version);
+  require(version == first->second, "another replica", first->second);
+  if (x.kind == entry_kind::control) {
+    if (auto change = decode_ownership_change(x.payload); change && change->step == ownership_step::import)
+      require(version >= fenced_versions_[change->what.operation], "the source",
+              fenced_versions_[change->what.operation]);
+  } else if (auto what = decode_key_request(x); what && is_first) {
+    auto before = std::exchange(key_versions_[what->key], version);
+    require(version >= before, "an earlier write of its key", before);
+  }
 }
 
 void elastic_facts::applied(partition_id partition, log_index index, const keyed_machine& machine) {
@@ -76,6 +103,7 @@ void elastic_facts::follow_map(const partition_map& next) {
     throw violation{"version " + to_string(next.version) + " of the map: " + wrong};
   for (const auto& x : next.partitions)
     if (map_->find(x.id) == nullptr) {
+      first_versions_[x.id] = next.machine_version;
       auto birth = x; // birth in exactly this version
       owners_.emplace(x.id, owner_facts{birth});
       for (const auto& [key, cell] : cells_of(birth))
@@ -86,11 +114,22 @@ void elastic_facts::follow_map(const partition_map& next) {
     if (before == nullptr || before->phase != x.phase)
       count(x);
   }
+  follow_version(next);
   if (watch_)
     watch_(*map_, next);
   map_ = std::make_shared<const partition_map>(next);
   ++dose_.map_versions;
   check_places();
+}
+
+void elastic_facts::follow_version(const partition_map& next) {
+  auto where = "version " + to_string(next.version) + " of the map: the version of the state machine ";
+  if (next.machine_version < map_->machine_version)
+    throw violation{where + "falls"};
+  for (const auto& x : next.roster.members)
+    if (x.machine_version < next.machine_version)
+      throw violation{where + "is above that of node " + to_string(x.id)};
+  dose_.versions_risen += map_->version && next.machine_version > map_->machine_version ? 1 : 0;
 }
 
 void elastic_facts::count(const operation_info& x) {
@@ -169,6 +208,9 @@ void elastic_facts::check_write(partition_id partition, const entry& x) const {
   auto owner = owners_.find(partition);
   if (!what || owner == owners_.end())
     throw violation{name(partition) + ": an entry that no client has made, at " + to_string(x.index)};
+  if (what->expected_term != 0 && what->expected_term != x.term.value())
+    throw violation{name(partition) + ": entry " + to_string(x.index) + " has term " + to_string(x.term)
+                    + ", but expects term " + std::to_string(what->expected_term)};
   if (auto why = owner->second.refusal(what->key, what->expected_generation))
     throw violation{name(partition) + ": entry " + to_string(x.index) + " writes key " + std::to_string(what->key)
                     + ", which is not its own there: " + *why};

@@ -8,8 +8,11 @@
 ///    the fence after it.
 ///  - An operation of a client has at most one effect, in one partition, while keys move. Sessions move with their
 ///    keys.
+///  - No entry has another term than its proposal expects.
 ///  - The owner of a key has its last value.
 ///  - Replicas are equal at equal indexes, in the state of the library and of the application.
+///  - All replicas apply an entry under the same version of the state machine, which is not above their own. The version of a
+///    key never falls, also when it moves. The map has no version that a member has not reported.
 ///  - The answers to clients are linearizable for each key, across moves.
 ///  - A removed partition that has left a disk never starts there again.
 #pragma once
@@ -52,6 +55,13 @@ public:
   /// A replica has imported this state of the library.
   void installed(partition_id partition, const replicated_state& state);
 
+  /// A replica gives `x` to its machine under `version`. `own`: the newest version of this machine.
+  void delivers(partition_id partition, const entry& x, std::uint32_t version, std::uint32_t own);
+
+  void finds_too_old() {
+    ++dose_.too_old;
+  }
+
   /// The machine of a replica is about to apply `x`.
   void applies(partition_id partition, const entry& x, const key_request& what, const keyed_machine& machine);
 
@@ -61,6 +71,9 @@ public:
   /// A node starts the partition, or has dropped its log.
   void starts(node_id node, partition_id partition) const;
   void drops(node_id node, partition_id partition);
+
+  /// A replica has restarted between the import of its machine and that of its log, so it may lack results.
+  bool results_may_be_lost = false;
 
   /// Checks the final state, without operations in progress.
   void check_rest() const;
@@ -99,6 +112,7 @@ private:
   void check_equal(std::vector<std::uint64_t>& known, partition_id partition, log_index index, const std::string& state,
                    const char* what) const;
   void follow_map(const partition_map& next);
+  void follow_version(const partition_map& next);
   void count(const operation_info& x);
   void follow_owner(partition_id partition, log_index index, const ownership_change& x);
   void check_step(partition_id partition, const ownership_change& x) const;
@@ -119,6 +133,10 @@ private:
   std::map<std::uint64_t, applied_operation> operations_;
   std::set<std::pair<node_id, partition_id>> dropped_;
   map_watch watch_;
+  std::map<std::pair<partition_id, log_index>, std::uint32_t> versions_; ///< Versions of the delivered entries.
+  std::map<partition_id, std::uint32_t> first_versions_;  ///< Version of the map at the creation of each partition.
+  std::map<operation_id, std::uint32_t> fenced_versions_; ///< Version of each source at its fence.
+  std::map<key_id, std::uint32_t> key_versions_;          ///< Version of the last write of each key.
 };
 
 } // namespace kommander::sim

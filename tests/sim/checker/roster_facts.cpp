@@ -27,6 +27,7 @@ void roster_facts::follow(const partition_map& before, const partition_map& next
     const auto* was = before.find(x.id);
     if (was == nullptr) {
       births_.emplace(x.id, group_configuration::of(x.initial_voters));
+      check_voters(x.id, births_.at(x.id));
       groups_.born(x.id, births_.at(x.id));
     } else if (x.state != partition_state::removed) {
       follow_placement(*was, x);
@@ -57,7 +58,7 @@ void roster_facts::follow_roster(const cluster_roster& before, const partition_m
       continue;
     if (was == nullptr || (was->role == member_role::leaving && x.role == member_role::learner))
       joins(x.id, next);
-    else if (was->role == member_role::learner && x.role == member_role::voter)
+    else if (was->role == member_role::learner && (x.role == member_role::voter || x.role == member_role::read_only))
       check_promotion(x.id, next);
     dose_.returns += was == nullptr && !is_new ? 1 : 0;
     if (was != nullptr && was->role != member_role::leaving && x.role == member_role::leaving)
@@ -75,9 +76,10 @@ void roster_facts::joins(node_id node, const partition_map& map) {
 }
 
 void roster_facts::check_promotion(node_id node, const partition_map& map) const {
-  ++dose_.promotions;
+  auto is_read_only = plan_.is_read_only(node);
+  ++(is_read_only ? dose_.read_only_joins : dose_.promotions);
   for (const auto& x : map.partitions)
-    if (x.state != partition_state::removed && !x.placement.is_placed() && !is_near({x.id, node}))
+    if (x.state != partition_state::removed && (is_read_only || !x.placement.is_placed()) && !is_near({x.id, node}))
       throw violation{name(node) + " is promoted, and has not caught up in " + name(x.id)};
   if (!is_near({partition_id{0}, node}))
     throw violation{name(node) + " is promoted, and has not caught up in partition 0"};
@@ -99,7 +101,7 @@ bool roster_facts::is_near(replica_key x) const {
 void roster_facts::follow_placement(const partition_info& before, const partition_info& next) {
   const auto& was = before.placement;
   const auto& now = next.placement;
-  if (was.version == now.version)
+  if (was.phase == now.phase && was.replicas == now.replicas) // at most the read-only members have changed
     return;
   if (was.phase == placement_phase::settled)
     ++dose_.moves_begun;
@@ -135,6 +137,13 @@ void roster_facts::configured(partition_id partition, const group_configuration&
   for (auto id : made.members())
     if (!ever_members_.contains(id))
       throw violation{name(id) + " is in the group of " + name(partition) + ", and never was a member"};
+  check_voters(partition, made);
+}
+
+void roster_facts::check_voters(partition_id partition, const group_configuration& group) const {
+  for (auto id : plan_.read_only)
+    if (group.is_voter(id))
+      throw violation{name(id) + " is read-only, and votes in " + name(partition)};
 }
 
 void roster_facts::starts(node_id node, partition_id partition, const group_configuration& first) const {

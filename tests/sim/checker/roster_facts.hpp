@@ -1,7 +1,7 @@
 /// Rules for changing members and moving replicas. They are derived from the committed maps, the configurations of
 /// leaders, and the disks:
 ///
-///  - A group has only members of the cluster.
+///  - A group has only members of the cluster, and no read-only member is ever its voter.
 ///  - A promoted member had nearly all entries that were committed when it joined, in each partition that follows the
 ///    roster. A partition changes its replicas only when each new one has nearly all entries that were committed when
 ///    it was named.
@@ -48,6 +48,7 @@ private:
   void follow_placement(const partition_info& before, const partition_info& next);
   void check_switch(const partition_info& before, const partition_info& next) const;
   void check_settled(const partition_info& x) const;
+  void check_voters(partition_id partition, const group_configuration& group) const;
   void note_hosts(const partition_info& x);
   void mark(replica_key x);
   [[nodiscard]] bool is_near(replica_key x) const;

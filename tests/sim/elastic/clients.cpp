@@ -92,6 +92,7 @@ void elastic_clients::begin(client& x, std::size_t number, bool writes, std::uin
   op.what.key = x.key;
   op.what.what = op.is_read ? action::read : static_cast<action>(random_.below(3));
   op.what.expected = random_.chance(0.9) ? last_told_[x.key] : id;
+  op.what.expected_term = writes && !silent_ && id % 3 == 0 ? x.term.value() : 0;
   op.invoked = ++moment_;
   x.operation = id;
   x.attempts = 0;
@@ -133,6 +134,10 @@ void elastic_clients::send(client& x, std::uint64_t tick) {
     return;
   }
   auto partition = to->partition;
+  if (op.what.expected_term != 0 && partition != x.led) { // a term belongs to one partition
+    x.term = {};
+    return give_up(x);
+  }
   auto request = elastic_request{partition, ++last_attempt_, op.is_read, op.what, {}, {}};
   request.what.expected_generation = to->current.value();
   if (op.has_session)
@@ -170,10 +175,16 @@ void elastic_clients::answered(std::uint64_t attempt, const client_answer& answe
                 + to_string(answer.index) + " " + answer.reason);
   if (op.answered != linearizability::never)
     return;
-  if (answer.code == status::success)
+  if (answer.code == status::success || answer.code == status::refused || answer.code == status::result_lost)
     return succeed(x, op, answer);
   if (x.operation != id)
     return;
+  if (answer.code == status::term_changed) {
+    ++dose_.key_fenced;
+    op.is_fenced = !is_crowded(plan_.seed); // otherwise the session may have forgotten an earlier attempt
+    x.term = {};
+    return give_up(x);
+  }
   if (answer.code == status::session_expired) {
     const auto* cell = facts_.cell(x.key);
     if (!is_crowded(plan_.seed) && x.lineage && cell != nullptr && cell->lineage == x.lineage && x.sequence > 1)
@@ -197,6 +208,7 @@ void elastic_clients::answered(std::uint64_t attempt, const client_answer& answe
 void elastic_clients::succeed(client& x, operation& op, const client_answer& answer) {
   auto id = op.what.operation;
   op.answered = ++moment_;
+  check_result(x, op, answer);
   if (x.operation == id)
     x.operation = 0;
   ++dose_.key_acknowledged;
@@ -217,6 +229,31 @@ void elastic_clients::succeed(client& x, operation& op, const client_answer& ans
     x.lineage = done->lineage;
   if (done->put)
     last_told_[x.key] = id;
+  if (x.operation == 0) {
+    x.led = done->partition;
+    x.term = answer.term;
+  }
+}
+
+/// Each attempt gets the result of the state machine. Only a session that has gone on, or has made room, may have lost it.
+void elastic_clients::check_result(const client& x, const operation& op, const client_answer& answer) const {
+  auto id = op.what.operation;
+  const auto* done = op.is_read ? nullptr : facts_.find(id);
+  if (done == nullptr)
+    return;
+  auto name = "operation " + std::to_string(id);
+  if (answer.code == status::result_lost) {
+    ++dose_.results_lost;
+    if (x.operation == id && !is_crowded(plan_.seed) && !facts_.results_may_be_lost)
+      throw violation{"the result of " + name + " is lost"};
+    return;
+  }
+  auto is_refused = answer.code == status::refused;
+  if (payload_result{is_refused ? bytes{answer.reason} : answer.answer, is_refused} != result_of(op.what, done->found))
+    throw violation{name + " has found " + std::to_string(done->found) + ", but is answered with "
+                    + std::string{to_string(answer.code)} + " \"" + answer.reason + std::string{answer.answer.view()}
+                    + "\""};
+  dose_.results_repeated += x.operation == id && x.attempts > 1 ? 1 : 0;
 }
 
 void elastic_clients::map_answered(const control_result& x) {
@@ -357,6 +394,8 @@ std::optional<linearizability::operation> elastic_clients::history_item(std::uin
     return result;
   }
   const auto* done = facts_.find(id);
+  if (done != nullptr && x.is_fenced)
+    throw violation{"operation " + std::to_string(id) + " has ended with term_changed, but is applied"};
   if (done == nullptr || (is_open && !done->put))
     return std::nullopt; // the write had no effect, and no client has received an answer
   result.key = key_of(done->lineage);

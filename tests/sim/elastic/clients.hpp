@@ -77,6 +77,8 @@ private:
     std::uint64_t operation = 0; ///< 0: the client is idle.
     std::shared_ptr<const partition_map> map;
     std::uint64_t repeat_at = 0;
+    partition_id led; ///< Partition of the last acknowledged write …
+    raft_term term;   ///< … and the term of its leader.
     unsigned attempts = 0;
   };
 
@@ -84,6 +86,7 @@ private:
     key_request what;
     bool is_read = false; ///< True for a read through a read barrier.
     bool has_session = false;
+    bool is_fenced = false; ///< True if it has ended with `term_changed`, so it never has an effect.
     std::size_t client = 0;
     linearizability::moment invoked = 0, answered = linearizability::never;
     const char* end = nullptr;
@@ -102,6 +105,7 @@ private:
   void send(client& x, std::uint64_t tick);
   [[nodiscard]] std::optional<key_holder> route(const client& x);
   void succeed(client& x, operation& op, const client_answer& answer);
+  void check_result(const client& x, const operation& op, const client_answer& answer) const;
   void give_up(client& x);
   void new_session(client& x);
   void change_map();

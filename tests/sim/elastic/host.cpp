@@ -12,6 +12,7 @@ elastic_host::elastic_host(elastic_context context, core_owner& owner, node_id s
     owner_{owner},
     self_{self} {
   const auto& plan = context_.settings;
+  machine_version = plan.upgrades > 0 ? 1 + static_cast<std::uint32_t>(mix(plan.seed) % 2) : 1;
   auto sessions = is_crowded(plan.seed) ? session_table::limits{2, 3} : session_table::limits{};
   for (std::uint64_t i = 0; i <= plan.partitions; ++i)
     replicas_.push_back(
@@ -26,7 +27,7 @@ std::vector<partition_id> elastic_host::start(std::uint64_t life) {
   auto options = plan.coordinator;
   if (!is_first_member())
     options.initial_members.clear();
-  coordinator_.emplace(options);
+  coordinator_.emplace(options).begin_with_version(machine_version);
   call_table_options calls;
   calls.timeout = plan.call_timeout;
   calls.base = life << 32;
@@ -74,7 +75,7 @@ log_index elastic_host::start_replica(partition_id partition, const recovered_pa
   context_.facts.starts(self_, partition);
   if (partition)
     context_.rosters.starts(self_, partition, first_voters(partition));
-  return replica(partition).start(recovered, birth_of(partition));
+  return replica(partition).start(recovered, birth_of(partition), machine_version);
 }
 
 bool elastic_host::recall_votes(partition_id partition, recovered_partition& recovered) const {
@@ -367,6 +368,9 @@ void elastic_host::pass(std::uint64_t tick) {
     follow_system();
     tell_map();
   }
+  if (const auto& known = hosting_->map())
+    for (auto& x : replicas_)
+      x->raise_version(known->machine_version);
   coordinator_->tick(now);
   pass_members(now);
   for (auto id : table_->expired(now))

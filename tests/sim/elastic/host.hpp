@@ -104,6 +104,12 @@ public:
   /// Returns true without open work: the map is the latest, and exactly its partitions run here.
   [[nodiscard]] bool rests(const partition_map& newest) const;
 
+  [[nodiscard]] bool is_up() const noexcept {
+    return hosting_.has_value();
+  }
+
+  std::uint32_t machine_version = 1; ///< Version of the state machine. It changes only while the node is down.
+
 private:
   using reply_callback = std::function<void(const node_reply&)>;
 

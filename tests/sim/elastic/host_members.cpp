@@ -43,6 +43,8 @@ void elastic_host::start_members(std::uint64_t life) {
   placement_.emplace(placement).tick(now);
   auto member = plan.member;
   member.self = {self_, address};
+  member.machine_version = machine_version;
+  member.read_only = plan.is_read_only(self_);
   member.joins = !is_first_member();
   member_.emplace(member).tick(now);
   member_->hears_leader(false);

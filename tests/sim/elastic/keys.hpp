@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "kommander/entry.hpp"
-#include "kommander/partition_map.hpp"
+#include "kommander/proposals.hpp"
 #include "tests/support/linearizability/history.hpp"
 
 namespace kommander::sim {
@@ -45,7 +45,11 @@ struct key_request {
   std::uint64_t expected_generation = 0; ///< Generation in the proposal.
   key_id key = 0;
   linearizability::action what = linearizability::action::read;
+  std::uint64_t expected_term = 0; ///< Term in the proposal.
 };
+
+/// Returns the result of a request that has found this value. Plain writes have an empty one.
+payload_result result_of(const key_request& x, linearizability::register_value found);
 
 bytes encode(const key_request& x);
 

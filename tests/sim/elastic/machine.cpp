@@ -14,7 +14,15 @@ bytes encode(const key_request& x) {
   out.put_varint(x.expected_generation);
   out.put_varint(x.key);
   out.put_byte(static_cast<std::uint8_t>(x.what));
+  out.put_varint(x.expected_term);
   return bytes{std::move(result)};
+}
+
+payload_result result_of(const key_request& x, linearizability::register_value found) {
+  using linearizability::action;
+  if (x.what == action::write)
+    return {};
+  return {bytes{std::to_string(found)}, x.what == action::compare_and_set && found != x.expected};
 }
 
 std::optional<key_request> decode_key_request(const entry& x) {
@@ -27,6 +35,7 @@ std::optional<key_request> decode_key_request(const entry& x) {
   result.expected_generation = in.get_varint();
   result.key = static_cast<key_id>(in.get_varint());
   result.what = static_cast<linearizability::action>(in.get_byte());
+  result.expected_term = in.get_varint();
   return in.complete() ? std::optional{result} : std::nullopt;
 }
 

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <utility>
 
+#include "actors/partition/term_fence.hpp"
+#include "actors/replicated/version_raise.hpp"
 #include "tests/sim/bugs/active_bug.hpp"
 #include "tests/sim/checker/violation.hpp"
 
@@ -28,18 +30,25 @@ raft_core& elastic_replica::core() const {
 
 // -- life -----------------------------------------------------------------------------------------------------------
 
-log_index elastic_replica::start(const recovered_partition& recovered, const partition_info& birth) {
+log_index elastic_replica::start(const recovered_partition& recovered, const partition_info& birth,
+                                 std::uint32_t machine_version) {
   auto state = recovered.kept ? replicated_state::decode(recovered.kept->data)
                               : replicated_state{log_index{}, birth, session_limits_};
   auto kept = recovered.kept ? recovered.kept->index : log_index{};
   if (!state || state->index() != kept || recovered.boundary.index > kept)
     throw violation{"node " + to_string(node_) + ": what is kept beside the log of partition " + to_string(partition_)
                     + " is not enough to go on"};
-  delivery_.emplace(std::move(*state), recovered.commit);
+  machine_version_ = machine_version;
+  delivery_.emplace(std::move(*state), recovered.commit, log_index{},
+                    machine_version + (seeded("older-machine-applies") ? 1 : 0));
   machine_ = keyed_machine{birth};
+  results_ = durable_ ? durable_->results : stored_results{};
+  pushed_ = {};
+  kept_ = kept;
+  facts_.results_may_be_lost = facts_.results_may_be_lost || results_.after > kept;
   if (durable_) {
     machine_.decode(durable_->machine);
-    delivery_->skip_until(durable_->index);
+    delivery_->skip_until(durable_->index, seeded("stored-results-are-ignored") ? stored_results{} : results_);
   }
   captures_.clear();
   goals_ = {};
@@ -71,9 +80,14 @@ void elastic_replica::push(std::vector<entry> committed) {
   delivery_->forget_outcomes(delivery_->state().index()); // their callers have received answers
   for (auto& x : committed) {
     auto copy = x;
+    auto was_too_old = delivery_->is_too_old();
     delivery_->push({std::move(x)});
+    if (!was_too_old && delivery_->is_too_old())
+      facts_.finds_too_old();
     facts_.committed(partition_, copy, delivery_->state());
   }
+  if (!committed.empty())
+    pushed_ = {state().index(), state().encode(), {}};
   handled_more();
   hand_over();
 }
@@ -82,16 +96,24 @@ void elastic_replica::hand_over() {
   if (batch_)
     return;
   batch_ = delivery_->next();
-  if (batch_)
-    batch_due_ = owner_.apply_due();
-}
-
-void elastic_replica::carry_out() {
+  if (!batch_)
+    return;
+  batch_due_ = owner_.apply_due();
+  auto version = seeded("version-is-that-of-the-commit") ? state().machine_version() : batch_->version;
   for (const auto& x : batch_->entries)
-    carry_out(x);
+    facts_.delivers(partition_, x, version, machine_version_);
 }
 
-void elastic_replica::carry_out(const entry& x) {
+void elastic_replica::raise_version(std::uint32_t version) {
+  if (!delivery_ || version > machine_version_ || !state().takes_version(version) || !core().is_ready()
+      || callers_.contains(raise_))
+    return;
+  raise_ = owner_.propose(
+    partition_, {owner_.stamp(state().milliseconds()), entry_kind::control, {}, encode(version_raise{version}), {}});
+  callers_.emplace(raise_, [](const core_reply&) {});
+}
+
+void elastic_replica::carry_out(const entry& x, std::vector<entry_result>& results) {
   if (x.kind == entry_kind::control) {
     auto change = decode_ownership_change(x.payload);
     if (change && change->step == ownership_step::import)
@@ -100,15 +122,20 @@ void elastic_replica::carry_out(const entry& x) {
       machine_.drop(change->what, partition_);
   } else if (auto what = decode_key_request(x)) {
     facts_.applies(partition_, x, *what, machine_);
+    if (auto result = sim::result_of(*what, machine_.find(what->key)->value); result != payload_result{})
+      results.push_back({x.index, result.answer, result.refused});
     machine_.apply(*what);
   }
   facts_.applied(partition_, x.index, machine_);
 }
 
 void elastic_replica::end_batch() {
-  carry_out();
+  std::vector<entry_result> results;
+  for (const auto& x : batch_->entries)
+    carry_out(x, results);
   batch_.reset();
-  delivery_->answered();
+  results_.add(results, kept_);
+  delivery_->answered(results);
   handled_more();
 }
 
@@ -142,7 +169,8 @@ bool elastic_replica::settle() {
 void elastic_replica::remember() {
   if (!delivery_->rests() || (!captures_.empty() && captures_.back().index >= handled()))
     return;
-  captures_.push_back({handled(), delivery_->state().encode(), machine_.encode()});
+  auto library = pushed_.index && pushed_.index == handled() ? pushed_.library : state().encode();
+  captures_.push_back({handled(), std::move(library), machine_.encode(), results_});
   if (captures_.size() > captures_max)
     captures_.pop_front();
 }
@@ -159,7 +187,8 @@ log_index elastic_replica::compact(log_index durable, random_source& random) {
   if (!durable_ || durable_->index < captures_[machine].index)
     durable_ = captures_[machine];
   auto index = x.index;
-  owner_.keep(partition_, {index, x.library});
+  owner_.keep(partition_, {index, state().with_results(x.library)});
+  kept_ = index;
   captures_.erase(captures_.begin(), captures_.begin() + static_cast<std::ptrdiff_t>(library));
   return index;
 }
@@ -200,7 +229,9 @@ void elastic_replica::import_state(log_index index, const std::string& state) {
                     + " cannot be read"};
   delivery_->installed(std::move(*decoded));
   facts_.installed(partition_, delivery_->state());
-  durable_ = capture{index, library, machine};
+  results_ = {index};
+  pushed_ = {};
+  durable_ = capture{index, library, machine, results_};
   installed_ = state_snapshot{index, library};
   captures_.clear();
   export_.reset();
@@ -239,9 +270,19 @@ std::optional<client_answer> elastic_replica::answer_early(const elastic_request
   if (x.origin.client) {
     auto known = state().sessions().look_up(x.origin, state().milliseconds());
     auto is_applied = std::max(known.first.index, state().taken_over_at()) <= handled();
-    if (known.what == session_table::knowledge::done && is_applied)
-      return client_answer{status::success, known.first.ticket, known.first.index, {}, nullptr};
+    if (known.what == session_table::knowledge::done && is_applied) {
+      propose_result result{status::success, known.first.ticket, known.first.index, {}, {}};
+      state().explain(x.origin, result);
+      return told(std::move(result));
+    }
+    if (known.what == session_table::knowledge::done)
+      return std::nullopt;
   }
+  auto code = judge_term(core(), raft_term{x.what.expected_term});
+  if (code == status::node_is_not_leader && seeded("term-is-judged-too-early"))
+    code = status::term_changed;
+  if (code != status::success && !seeded("term-is-not-checked"))
+    return refusal(code, "the term is " + to_string(core().current_term()));
   return std::nullopt;
 }
 
@@ -264,9 +305,17 @@ client_answer elastic_replica::result_of(const core_reply& x) {
   if (x.index <= delivery_->taken_over())
     return refusal(status::replication_failed, "another node's state was taken over");
   auto outcome = delivery_->take_outcome(x.index);
-  if (!outcome)
-    return {x.code, x.ticket, x.index, {}, nullptr};
-  return {outcome->code, outcome->ticket, outcome->index, std::move(outcome->reason), nullptr};
+  propose_result result{x.code, x.ticket, x.index, {}, {}};
+  if (outcome)
+    result = {outcome->code, outcome->ticket, outcome->index, {}, std::move(outcome->reason)};
+  if (result.code == status::success)
+    delivery_->explain(x.index, outcome ? outcome->result_of : std::nullopt, result);
+  return told(std::move(result));
+}
+
+client_answer elastic_replica::told(propose_result result) const {
+  return {result.code, result.ticket, result.index,         std::move(result.reason),
+          nullptr,     result.answer, core().current_term()};
 }
 
 client_answer elastic_replica::read_result_of(const core_reply& x, const elastic_request& what) const {

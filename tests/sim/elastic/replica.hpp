@@ -72,6 +72,8 @@ struct client_answer {
   log_index index;
   std::string reason;
   const key_cell* cell = nullptr; ///< Result of a successful read.
+  bytes answer = {};              ///< Answer of the state machine to a write.
+  raft_term term = {};            ///< Term of the leader that has answered a write.
 };
 
 /// Request of a client to a partition.
@@ -105,7 +107,7 @@ public:
   // -- life ---------------------------------------------------------------------------------------------------------
 
   /// Restarts the delivery. Returns the index after which the core continues.
-  log_index start(const recovered_partition& recovered, const partition_info& birth);
+  log_index start(const recovered_partition& recovered, const partition_info& birth, std::uint32_t machine_version);
 
   /// Ends all open requests. `tells`: false if the node has died, so that no caller receives an answer.
   void stop(bool tells = true);
@@ -138,6 +140,9 @@ public:
 
   /// `map`: the map of this node. Null: none yet.
   void group(const group_request& x, const partition_map* map, const group_callback& done);
+
+  /// Appends the entry that gives this partition the version of the map, if that is due.
+  void raise_version(std::uint32_t version);
 
   /// Lets time pass: the machine answers, and exports continue.
   void pass(std::uint64_t tick);
@@ -196,6 +201,7 @@ private:
     log_index index;
     bytes library;
     std::string machine;
+    stored_results results = {};
   };
 
   struct pending_ownership {
@@ -221,6 +227,7 @@ private:
   [[nodiscard]] std::optional<client_answer> refuse_now() const;
   [[nodiscard]] std::optional<client_answer> answer_early(const elastic_request& x) const;
   [[nodiscard]] client_answer result_of(const core_reply& x);
+  [[nodiscard]] client_answer told(propose_result result) const;
   [[nodiscard]] client_answer read_result_of(const core_reply& x, const elastic_request& what) const;
   std::optional<control_result> refuse_control(const bytes& payload);
   [[nodiscard]] control_result control_result_of(const core_reply& x);
@@ -231,8 +238,7 @@ private:
   [[nodiscard]] group_report describe_group(status code) const;
 
   void hand_over();
-  void carry_out();
-  void carry_out(const entry& x);
+  void carry_out(const entry& x, std::vector<entry_result>& results);
   void end_batch();
   void handled_more();
   void remember();
@@ -248,8 +254,13 @@ private:
 
   std::optional<delivery_core> delivery_; ///< Unset while the replica is down.
   keyed_machine machine_{partition_info{}};
+  stored_results results_; ///< Part of the application's state.
+  capture pushed_;         ///< The library's state after the last committed entries, before their results.
+  log_index kept_;
   std::optional<delivery_batch> batch_;
   std::uint64_t batch_due_ = 0;
+  std::uint32_t machine_version_ = 1;
+  proposal_id raise_; ///< Last proposal of a `version_raise`.
   std::map<proposal_id, reply_callback> callers_;
   std::optional<pending_ownership> pending_, next_pending_;
   std::vector<waiting_export> waiting_exports_;

@@ -100,7 +100,8 @@ std::string checker::applies(node_id node, const entry& item) {
 
 std::string checker::reaches(node_id node, log_index index, const std::string& content, bool imported) {
   auto& applied = applied_[node];
-  if (imported && index <= applied)
+  auto may_repeat = imported && reseeding_.erase(node) > 0;
+  if (imported && (may_repeat ? index < applied : index <= applied))
     return to_string(node) + " imports " + to_string(index) + " after " + to_string(applied);
   if (imported)
     applied = index;

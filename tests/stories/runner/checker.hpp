@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -55,6 +56,11 @@ public:
   /// Each caller gets one answer, and success only for its own entries when `core` has applied them (design rule 7).
   std::string answers(const core_reply& reply, const raft_core& core);
 
+  /// The next import of this node may be the state after its last applied entry.
+  void reseeds(node_id node) {
+    reseeding_.insert(node);
+  }
+
 private:
   struct waiting {
     std::vector<proposed_entry> entries;
@@ -73,6 +79,7 @@ private:
   std::map<log_index, entry> chosen_;
   std::map<log_index, std::string> states_; ///< Content of state machines after each index.
   std::map<proposal_id, waiting> callers_;
+  std::set<node_id> reseeding_;
 };
 
 } // namespace kommander::stories

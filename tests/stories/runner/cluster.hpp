@@ -116,6 +116,9 @@ public:
   void set_exports(node_id node, bool on);
   void set_imports(node_id node, bool on);
 
+  /// The node wants the leader's state, or withdraws this wish.
+  void reseed(node_id node, bool wanted);
+
   /// Changes a byte of each matching chunk in flight.
   void corrupt(const message_filter& filter);
   void fail_reads(node_id node);

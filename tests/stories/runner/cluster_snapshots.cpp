@@ -9,6 +9,11 @@ void cluster::compact(node_id node, log_index index) {
   pump(node);
 }
 
+void cluster::reseed(node_id node, bool wanted) {
+  core_at(node).step(reseed_input{wanted});
+  pump(node);
+}
+
 void cluster::set_exports(node_id node, bool on) {
   at(node).machine.exports = on;
 }
@@ -72,6 +77,8 @@ bool cluster::complete_snapshot(member& m) {
     return true;
   machine.import_all(write.position.index);
   say(to_string(m.options.self) + " imports " + to_text(write.position) + ": \"" + machine.content() + "\"");
+  if (m.core->wants_state())
+    checker_.reseeds(m.options.self);
   check(checker_.reaches(m.options.self, write.position.index, machine.content(), true));
   m.core->step(snapshot_imported_input{write.session, true});
   return true;

@@ -397,6 +397,11 @@ const std::map<std::string, command_handler, std::less<>>& commands() {
     {"suspect", suspect},
     {"transfer", transfer},
     {"step_down", [](cluster& c, arguments& a) { c.step_down(a.next_node()); }},
+    {"reseed",
+     [](cluster& c, arguments& a) {
+       auto node = a.next_node();
+       c.reseed(node, !a.take_flag("off"));
+     }},
     {"change", change},
     {"members", [](cluster& c, arguments& a) { for_nodes(c, a, [&](node_id x) { c.show_members(x); }); }},
     {"state", [](cluster& c, arguments& a) { for_nodes(c, a, [&](node_id x) { c.show_state(x); }); }},

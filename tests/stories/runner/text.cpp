@@ -45,7 +45,7 @@ struct body_printer {
   std::string operator()(const heartbeat_reply& reply) const {
     return " round=" + std::to_string(reply.round) + (reply.quiesced ? " quiesced" : "")
            + (reply.saturated ? " saturated" : "") + (reply.quarantined ? " quarantined" : "")
-           + (reply.machine_hangs ? " machine_hangs" : "");
+           + (reply.machine_hangs ? " machine_hangs" : "") + (reply.wants_state ? " wants_state" : "");
   }
 
   std::string operator()(const timeout_now&) const {

@@ -41,7 +41,7 @@ caf::expected<applied> take(journal& to, const machine_hooks& hooks, partition_i
   for (const auto& x : entries) {
     auto refusal = hooks.refuse ? hooks.refuse(x) : std::nullopt;
     if (refusal)
-      answer.failures.push_back({x.index, *refusal});
+      answer.results.push_back({x.index, bytes{*refusal}, true});
     else
       to.add(partition, x, restored);
   }
@@ -65,6 +65,7 @@ state_machine::behavior_type machine(state_machine::pointer self, journal_ptr to
         self->quit(caf::sec::runtime_error);
       return answer(take(*to, hooks, x.partition, x.entries, x.restored));
     },
+    no_queries,
   };
 }
 

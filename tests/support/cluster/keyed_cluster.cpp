@@ -172,8 +172,8 @@ void keyed_cluster::watch_maps_of(std::size_t number) {
 // -- writes -------------------------------------------------------------------------------------------------------
 
 propose keyed_cluster::request_for(const std::string& key, const std::string& word, std::uint64_t client) {
-  propose x{partition_id{}, "put", bytes::copy(key + "=" + word)};
-  x.key_hash = route_key(key);
+  propose x{{}, "put", bytes::copy(key + "=" + word)};
+  x.key = key;
   x.client = client_id{client};
   x.sequence = 1;
   return x;
@@ -182,7 +182,7 @@ propose keyed_cluster::request_for(const std::string& key, const std::string& wo
 void keyed_cluster::put(const std::string& key, const std::string& word) {
   auto request = request_for(key, word, ++last_client_);
   for (auto tries = 0; tries < 1000; ++tries) {
-    if (const auto known = map(); const auto* owner = known.route(request.key_hash)) {
+    if (const auto known = map(); const auto* owner = known.route(request.key.hash())) {
       request.partition = owner->id;
       auto running = up();
       for (auto i : running) {
@@ -233,7 +233,7 @@ void keyed_cluster::pump(writer& x) {
   auto receiver = node(to);
   auto asked = ask<partition_map>(receiver, get_partition_map{});
   scheduler.run_until([&] { return asked->done(); }, 1s);
-  const auto* owner = asked->value ? asked->value->route(x.request.key_hash) : nullptr;
+  const auto* owner = asked->value ? asked->value->route(x.request.key.hash()) : nullptr;
   if (owner == nullptr) {
     answer->error = caf::make_error(caf::sec::runtime_error);
     return;

@@ -57,15 +57,20 @@ state_chunk part_of(const std::string& text, const bytes& cursor, std::size_t by
   return {bytes::copy(text.substr(from, to - from)), bytes::copy(std::to_string(to)), to == text.size()};
 }
 
-applied take(keyed_disk& disk, partition_id partition, const std::vector<entry>& entries) {
-  auto& own = disk.states[partition];
-  for (const auto& x : entries) {
+applied take(keyed_disk& disk, const apply_entries& committed) {
+  auto& own = disk.states[committed.partition];
+  std::vector<entry_result> refusals;
+  for (const auto& x : committed.entries) {
     std::string text{x.payload.view()};
     auto cut = text.find('=');
-    own.keys[text.substr(0, cut)].push_back(text.substr(cut + 1));
+    if (auto word = text.substr(cut + 1); word.starts_with('!'))
+      refusals.push_back({x.index, bytes{"a rude word"}, true});
+    else
+      own.keys[text.substr(0, cut)].push_back(word);
     own.index = x.index;
   }
-  return {own.index, {}};
+  own.refusals.add(refusals, committed.results_kept);
+  return {own.index, refusals};
 }
 
 /// The whole state, including the keys that a running operation has imported.
@@ -81,7 +86,7 @@ std::string whole(const keyed_disk::state& x) {
 }
 
 keyed_disk::state from_whole(log_index index, const std::string& text) {
-  keyed_disk::state result{index, content_of(text), {}};
+  keyed_disk::state result{index, content_of(text), {}, {index}};
   for (auto i = result.keys.begin(); i != result.keys.end();) {
     if (!i->first.starts_with('#')) {
       ++i;
@@ -142,8 +147,12 @@ keyed_disk::content moving_part(const keyed_disk::state& from, const moving_stat
 divisible_state_machine::behavior_type store(divisible_state_machine::stateful_pointer<keyed_memory> self,
                                              std::shared_ptr<keyed_disk> disk, std::shared_ptr<keyed_watch> watch) {
   return {
-    [=](const apply_entries& x) { return take(*disk, x.partition, x.entries); },
-    [=](const get_durable_index& x) { return durable_state{disk->states[x.partition].index}; },
+    [=](const apply_entries& x) { return take(*disk, x); },
+    [=](const get_durable_index& x) {
+      return durable_state{.index = disk->states[x.partition].index, .results = disk->states[x.partition].refusals};
+    },
+    no_queries,
+    [=](const drop_partition& x) { disk->states.erase(x.partition); },
     [=](const export_state& x) {
       if (x.cursor.empty())
         cafx::state(self).exports[{x.partition, x.session}] = whole(disk->states[x.partition]);

@@ -1,4 +1,5 @@
 /// A divisible state machine with a list of words for each key, written as "key=word". Its state survives the node.
+/// It refuses the words that begin with "!".
 #pragma once
 
 #include <chrono>
@@ -21,6 +22,7 @@ struct keyed_disk {
     kommander::log_index index; ///< Last entry in the content.
     content keys;
     std::map<kommander::operation_id, std::set<std::string>> imported; ///< With the latest operation.
+    kommander::stored_results refusals = {};
   };
 
   std::map<kommander::partition_id, state> states;

@@ -54,7 +54,7 @@ event_log test_cluster::listen(std::size_t number) {
 
 machine_handle spawn_idle_machine(caf::actor_system& system, std::size_t) {
   return system.spawn([](state_machine::pointer) -> state_machine::behavior_type {
-    return {[](const apply_entries&) { return applied{}; }};
+    return {[](const apply_entries&) { return applied{}; }, no_queries};
   });
 }
 

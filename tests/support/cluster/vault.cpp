@@ -66,7 +66,11 @@ full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vau
                                         std::shared_ptr<vault_disk> disk, std::shared_ptr<vault_watch> watch) {
   return {
     [=](const apply_entries& x) { return take(*disk, *watch, x.partition, x.entries); },
-    [=](const get_durable_index& x) { return durable_state{disk->states[x.partition].index}; },
+    [=](const get_durable_index& x) {
+      return durable_state{.index = disk->states[x.partition].index, .results = stored_results{}};
+    },
+    no_queries,
+    [=](const drop_partition& x) { disk->states.erase(x.partition); },
     [=](const export_state& x) -> caf::result<state_chunk> {
       if (watch->mute_export)
         return cafx::state(self).unanswered.emplace_back(self->make_response_promise<state_chunk>());

@@ -10,12 +10,13 @@ namespace cluster_test {
 
 /// An entry with the type "key" and the payload "word" adds the word to the key. A query names a key.
 struct word_list : kommander::keyed_map {
-  void apply(const kommander::entry& next) override {
+  kommander::bytes apply(const kommander::entry& next) override {
     if (next.payload.view().starts_with("forbidden"))
       throw kommander::refused{"the word is " + std::string{next.payload.view()}};
     if (next.payload.view() == "poison")
       throw std::runtime_error{"cannot parse this"};
     values[next.type] += std::string{next.payload.view()} + " ";
+    return {};
   }
 
   kommander::bytes query(const kommander::bytes& key) override {
@@ -24,6 +25,16 @@ struct word_list : kommander::keyed_map {
     return keyed_map::query(key);
   }
 };
+
+/// Returns the proposal that adds words to a key of partition 1.
+inline kommander::propose add_word(const std::string& key, kommander::payload_list words) {
+  return {.partition = test_cluster::p, .type = key, .payloads = std::move(words), .key = key};
+}
+
+/// The same for a batch.
+inline kommander::batch_entry word_entry(const std::string& key, std::string word) {
+  return {.type = key, .payload = kommander::bytes{std::move(word)}, .key = key};
+}
 
 /// Its nodes run, and partition 1 has a leader.
 struct word_cluster : test_cluster {

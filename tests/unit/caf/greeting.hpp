@@ -20,6 +20,8 @@ struct farewell {
   std::string text;
 };
 
+farewell answer_to(const greeting&); ///< Only declared, for `kommander::call`.
+
 template <class Inspector>
 auto inspect(Inspector& f, greeting& x) {
   return kommander::cafx::inspect_each(f, x.text, x.number);

@@ -22,6 +22,7 @@ struct app_config : caf::actor_system_config {
 state_machine::behavior_type apply_nothing() {
   return {
     [](const apply_entries&) { return applied{}; },
+    no_queries,
   };
 }
 

@@ -10,7 +10,9 @@
 using namespace kommander;
 
 CAF_TEST(the registry has the metrics of each node with their labels) {
-  auto accept_all = []() -> state_machine::behavior_type { return {[](const apply_entries&) { return applied{}; }}; };
+  auto accept_all = []() -> state_machine::behavior_type {
+    return {[](const apply_entries&) { return applied{}; }, no_queries};
+  };
   testing::cluster nodes{
     [=](caf::actor_system& system, std::size_t) -> machine_handle { return system.spawn(accept_all); }};
   nodes.start_all();

@@ -8,6 +8,20 @@ using namespace client_test;
 
 // -- routes ---------------------------------------------------------------------------------------------------------
 
+CAF_TEST(a result of the state machine ends a write and confirms the leader) {
+  for (auto code : {status::refused, status::result_lost}) {
+    auto x = client::ready();
+    x.write(5);
+    auto first = x.next();
+    x.answer(first, status::replication_failed);
+    x.answer(x.next(), code);
+    CAF_CHECK(x.end().code == code); // not unknown, although the first attempt was
+    x.write(5);
+    x.write(5);
+    CAF_CHECK_EQUAL(x.sends().size(), 2u);
+  }
+}
+
 CAF_TEST(requests wait for the map and then go to the owners of their keys) {
   client x;
   auto low = x.write(5);
@@ -594,4 +608,38 @@ CAF_TEST(a full disk ends a write at once unless an earlier attempt may be appli
   x.answer(x.next(), status::disk_full);
   x.pass(10min);
   CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+}
+
+// -- requests to workers --------------------------------------------------------------------------------------------
+
+namespace {
+
+constexpr client_request for_worker{.key_hash = 5, .is_write = false, .is_for_worker = true};
+
+} // namespace
+
+CAF_TEST(a request to a worker is not repeated after a silent or lost node or an unknown outcome) {
+  for (auto way = 0; way < 3; ++way) {
+    auto x = client::ready();
+    x.core.add(for_worker, x.now + 1min);
+    x.answer(x.next(), status::node_is_not_leader);
+    auto sent = x.next();
+    if (way == 1)
+      x.core.disconnected(sent.node);
+    if (way == 2)
+      x.answer(sent, status::proposal_timeout);
+    x.pass(way == 0 ? 1min : 20ms);
+    CAF_CHECK(x.sends().empty());
+    CAF_CHECK(outcome(x.end().code) == proposal_outcome::unknown);
+  }
+}
+
+CAF_TEST(a slow or missing worker delays no write) {
+  auto x = client::ready({.in_flight_max = 1});
+  x.core.add(for_worker, x.now + 1min);
+  x.next(); // it gets no answer
+  x.core.add(for_worker, x.now + 1s);
+  x.answer(x.next(), status::no_worker);
+  x.write(5);
+  CAF_CHECK_EQUAL(x.sends().size(), 1u);
 }

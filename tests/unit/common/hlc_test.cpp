@@ -1,14 +1,34 @@
 /// Hybrid logical clocks.
 #define CAF_SUITE hlc
 
-#include "kommander/types.hpp"
+#include "actors/common/node_clock.hpp"
 
 #include <caf/test/unit_test.hpp>
 
 using namespace kommander;
 
+namespace {
+
+/// The clock of a node, while its steady clock stands still.
+struct set_clock {
+  explicit set_clock(std::uint64_t node) : clock{node_id{node}} {}
+
+  hlc_timestamp issue(std::uint64_t wall) {
+    clock.advance(wall, {});
+    return clock.issue({});
+  }
+
+  void observe(const hlc_timestamp& seen) {
+    clock.observe(seen, {});
+  }
+
+  node_clock clock;
+};
+
+} // namespace
+
 CAF_TEST(timestamps ascend whatever the wall clock does) {
-  hybrid_clock clock{3};
+  set_clock clock{3};
   auto last = clock.issue(1000);
   CAF_CHECK_EQUAL(last.milliseconds(), 1000u);
   CAF_CHECK_EQUAL(last.counter(), 0u);
@@ -22,7 +42,7 @@ CAF_TEST(timestamps ascend whatever the wall clock does) {
 }
 
 CAF_TEST(issued timestamps are above all observed ones) {
-  hybrid_clock here{1}, there{2};
+  set_clock here{1}, there{2};
   auto cause = there.issue(9000);
   here.observe(cause);
   auto effect = here.issue(50);
@@ -34,7 +54,7 @@ CAF_TEST(issued timestamps are above all observed ones) {
 
 CAF_TEST(a counter that overflows moves the time on) {
   constexpr auto counter_max = (std::uint64_t{1} << hlc_timestamp::counter_bits) - 1;
-  hybrid_clock clock{1};
+  set_clock clock{1};
   hlc_timestamp seen{(std::uint64_t{700} << hlc_timestamp::counter_bits) | counter_max, 2};
   clock.observe(seen);
   auto next = clock.issue(700);
@@ -44,7 +64,7 @@ CAF_TEST(a counter that overflows moves the time on) {
 }
 
 CAF_TEST(a timestamp beyond the maximum is not followed) {
-  hybrid_clock clock{1};
+  set_clock clock{1};
   auto before = clock.issue(1000);
   for (auto time : {~std::uint64_t{0}, (hlc_timestamp::milliseconds_max + 1) << hlc_timestamp::counter_bits}) {
     clock.observe({time, 2});
@@ -57,7 +77,7 @@ CAF_TEST(a timestamp beyond the maximum is not followed) {
 
 CAF_TEST(there are timestamps above the highest valid time) {
   constexpr auto end = ((hlc_timestamp::milliseconds_max + 1) << hlc_timestamp::counter_bits) - 1;
-  hybrid_clock clock{1};
+  set_clock clock{1};
   clock.observe({end, 2});
   auto last = clock.issue(1000);
   CAF_CHECK(last > (hlc_timestamp{end, 2}));
@@ -66,11 +86,11 @@ CAF_TEST(there are timestamps above the highest valid time) {
     CAF_CHECK(next > last);
     last = next;
   }
-  CAF_CHECK_EQUAL(hybrid_clock{1}.issue(~std::uint64_t{0}).milliseconds(), hlc_timestamp::milliseconds_max);
+  CAF_CHECK_EQUAL(set_clock{1}.issue(~std::uint64_t{0}).milliseconds(), 0u);
 }
 
 CAF_TEST(the node only breaks ties) {
-  hybrid_clock one{1}, two{2};
+  set_clock one{1}, two{2};
   auto x = one.issue(100), y = two.issue(100);
   CAF_CHECK(x < y);
   CAF_CHECK(one.issue(100) > y);

@@ -5,6 +5,7 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include "actors/partition/stopwatch.hpp"
 #include "actors/partition/voter_clocks.hpp"
 
 using namespace kommander;
@@ -62,4 +63,26 @@ CAF_TEST(a wall clock that is ahead on a minority of the voters does not count) 
   CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 12s), today + 2000);
   clocks.heard(node_id{9}, today + year, start + 12s); // a learner
   CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 12s), today + 2000);
+}
+
+CAF_TEST(a time of the application may be an hour ahead of the later one of both clocks) {
+  constexpr std::uint64_t hour = 3'600'000;
+  node_clock clock{node_id{1}};
+  clock.advance(today, start);
+  CAF_CHECK(!clock.refuse(ticket_at(today + hour), today - year, start));
+  CAF_CHECK(clock.refuse(ticket_at(today + hour + 1), today - year, start).has_value());
+  CAF_CHECK(!clock.refuse(ticket_at(today + year + hour), today + year, start));
+  CAF_CHECK(clock.refuse({~std::uint64_t{0}, 2}, ~std::uint64_t{0} / 2, start).has_value());
+}
+
+CAF_TEST(the stopwatch continues from the last entry and only while it runs) {
+  stopwatch watch;
+  watch.set(5s, start + 100s);
+  CAF_CHECK(watch.read(start + 200s) == 5s);
+  watch.run(true, start + 200s);
+  watch.set({}, start + 201s);
+  CAF_CHECK(watch.read(start + 203s) == 8s);
+  watch.set(6s, start + 203s); // the entry was late, and its leader decides
+  watch.run(false, start + 204s);
+  CAF_CHECK(watch.read(start + 300s) == 7s);
 }

@@ -18,8 +18,9 @@ struct retry_row {
 };
 
 const std::map<retry, retry_row> retry_rows{
-  {retry::never, {"never", "success payload_too_large invalid_argument unauthorized"}},
-  {retry::same_node, {"same_node", "transfer_in_progress"}},
+  {retry::never,
+   {"never", "success payload_too_large invalid_argument unauthorized refused result_lost term_changed worker_failed"}},
+  {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
   {retry::after_pause, {"after_pause", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,
    {"other_node", "node_is_not_leader leader_in_old_term leader_already_elected logs_from_another_leader "
@@ -28,9 +29,10 @@ const std::map<retry, retry_row> retry_rows{
   {retry::after_change,
    {"after_change", "active_proposal proposal_not_found stale_membership concurrent_membership_change "
                     "insufficient_voters log_mismatch snapshot_required member_not_found drain_in_progress disk_full"}},
-  {retry::see_reason, {"see_reason", "errored"}},
+  {retry::see_reason, {"see_reason", "errored unknown_fields"}},
   {retry::only_with_session,
-   {"only_with_session", "proposal_timeout replication_failed pending operation_cancelled storage_failed"}},
+   {"only_with_session",
+    "proposal_timeout replication_failed pending operation_cancelled storage_failed partly_applied"}},
   {retry::new_session, {"new_session", "session_expired"}},
 };
 
@@ -50,7 +52,8 @@ CAF_TEST(an unknown outcome or an unknown number never allows a retry without a 
   for (auto number = 0; number < 256; ++number) {
     auto code = static_cast<status>(number);
     auto needs_session = retry_of(code) == retry::only_with_session || retry_of(code) == retry::new_session;
-    CAF_CHECK(needs_session == (outcome(code) == proposal_outcome::unknown));
+    auto is_final = code == status::result_lost || code == status::worker_failed; // no repetition shows the outcome
+    CAF_CHECK((needs_session || is_final) == (outcome(code) == proposal_outcome::unknown));
     CAF_CHECK(needs_session || is_valid(code));
     CAF_CHECK((code == status::success) == (outcome(code) == proposal_outcome::applied));
   }

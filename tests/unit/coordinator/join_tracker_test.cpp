@@ -32,7 +32,7 @@ CAF_TEST(a joining node reports each change once until it is a voter) {
   x.answered(close_in(1, 4));
   CAF_CHECK((x.take_news() == join_progress{join_phase::catching_up, 1, 4, {}}));
   x.role(member_role::voter);
-  CAF_CHECK((x.take_news() == join_progress{join_phase::voter, 0, 0, {}}));
+  CAF_CHECK((x.take_news() == join_progress{join_phase::joined, 0, 0, {}}));
   x.answered(close_in(4, 4)); // late
   CAF_CHECK(!x.take_news() && !x.is_busy());
 }
@@ -76,7 +76,7 @@ CAF_TEST(an initial member reports nothing unless it must join again) {
   CAF_CHECK((x.take_news() == join_progress{join_phase::asking, 0, 0, {}}));
   x.role(member_role::learner);
   x.role(member_role::voter);
-  CAF_CHECK((x.take_news() == join_progress{join_phase::voter, 0, 0, {}}));
+  CAF_CHECK((x.take_news() == join_progress{join_phase::joined, 0, 0, {}}));
 }
 
 CAF_TEST(a voter of the roster still catches up until it votes in all its partitions) {
@@ -87,7 +87,7 @@ CAF_TEST(a voter of the roster still catches up until it votes in all its partit
   x.answered({status::success, {}, {}, 0, 0, join_tracker::idle_max, "partition 2 has no leader"});
   CAF_CHECK(x.take_news()->trouble == "partition 2 has no leader");
   x.role(member_role::voter, true);
-  CAF_CHECK(x.take_news()->phase == join_phase::voter);
+  CAF_CHECK(x.take_news()->phase == join_phase::joined);
   x.role(member_role::voter, false); // a new partition
   CAF_CHECK(!x.take_news() && !x.is_busy());
 }

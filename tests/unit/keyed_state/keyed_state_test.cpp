@@ -3,6 +3,8 @@
 
 #include "kommander/keyed_state.hpp"
 
+#include <set>
+
 #include <caf/test/unit_test.hpp>
 
 #include "actors/keyed_state/pair_list.hpp"
@@ -50,7 +52,8 @@ std::string violations_of() {
   with.make_entry = [](std::uint64_t number) {
     entry made;
     made.type = "key" + std::to_string(number % 7);
-    made.payload = bytes{std::to_string(number)};
+    made.key_hash = route_key(made.type);
+    made.payload = bytes{(number % 9 == 0 ? "forbidden " : "") + std::to_string(number)};
     return made;
   };
   for (auto key = 0; key < 7; ++key)
@@ -82,7 +85,8 @@ CAF_TEST(only a single pair exceeds the size of a part) {
 CAF_TEST(the conformance cases find a state that ignores its set of keys) {
   CAF_CHECK_EQUAL(violations_of<forgets_all>(),
                   "`forget` or `drop_range` deletes keys outside of the range that has moved");
-  CAF_CHECK_EQUAL(violations_of<saves_all>(), "`save` or `export_range` copies keys outside of the range that moves");
+  CAF_CHECK(
+    violations_of<saves_all>().starts_with("`save` or `export_range` copies keys outside of the range that moves"));
 }
 
 CAF_TEST(logs are compacted and new nodes get the data) {
@@ -97,14 +101,14 @@ CAF_TEST(logs are compacted and new nodes get the data) {
                          options};
   nodes.start_all();
   for (auto i = 0; i < 100; ++i)
-    nodes.propose_surely(one, "key" + std::to_string(i % 5), std::to_string(i));
+    nodes.propose_surely("key" + std::to_string(i % 5), "key" + std::to_string(i % 5), std::to_string(i));
   nodes.check_replicas();
   auto state = nodes.await(nodes.ask<partition_status>(nodes.node(1), get_partition_status{one}));
   CAF_CHECK(state.first > log_index{50});
   auto fourth = nodes.add_node();
   CAF_REQUIRE(nodes.start(fourth).ok());
   CAF_REQUIRE(nodes.await(nodes.ask<operation_result>(nodes.node(fourth), join{})).code == status::success);
-  nodes.propose_surely(one, "key0", "last");
+  nodes.propose_surely("key0", "key0", "last");
   nodes.check_replicas();
   auto answer = nodes.await(nodes.ask<query_result>(nodes.node(fourth), query{one, bytes{"key0"}, read_policy::local}));
   CAF_CHECK_EQUAL(answer.answer.view(), "0 5 10 15 20 25 30 35 40 45 50 55 60 65 70 75 80 85 90 95 last ");
@@ -119,9 +123,9 @@ CAF_TEST(a full disk only delays the file) {
                          {.nodes = 1}};
   nodes.start_all();
   std::filesystem::create_symlink("/dev/full", directory / "partition-1.new"); // until the failed attempt removes it
-  CAF_CHECK(nodes.call(nodes.leader_of(one), propose{one, "key", "first"}).ok());
+  CAF_CHECK(nodes.call(nodes.leader_of(one), cluster_test::add_word("key", "first")).ok());
   CAF_CHECK(!std::filesystem::exists(directory / "partition-1"));
-  CAF_CHECK(nodes.call(1, propose{one, "key", "second"}).ok());
+  CAF_CHECK(nodes.call(1, cluster_test::add_word("key", "second")).ok());
   CAF_CHECK(std::filesystem::exists(directory / "partition-1"));
   CAF_CHECK(nodes.call(1, get_partition_status{one})->state_bytes > 0);
 }
@@ -130,7 +134,7 @@ CAF_TEST(a split moves the data with their keys) {
   cluster_test::word_cluster x;
   auto write = [&](const std::string& key, const std::string& word, partition_id where) {
     propose made{where, key, word};
-    made.key_hash = route_key(key);
+    made.key = key;
     return x.answer(1, made).code;
   };
   for (auto i = 0; i < 50; ++i)
@@ -162,8 +166,12 @@ CAF_TEST(a merge leaves no data of the ended partition) {
                          {.partitions = 2, .adjust = {}, .setup = {}, .log = {}}};
   nodes.start_all();
   constexpr partition_id two{2};
-  for (auto partition : {one, two})
-    nodes.propose_surely(partition, "key", "word");
+  std::set<partition_id> owners;
+  for (auto i = 0; owners.size() < 2; ++i) {
+    auto key = "key" + std::to_string(i);
+    nodes.propose_surely(key, key, "word");
+    owners.insert(nodes.call(1, get_partition_map{})->route(route_key(key))->id);
+  }
   nodes.check_replicas();
   auto file_of = [&](std::size_t number) { return directory / std::to_string(number) + "/partition-2"; };
   for (auto number : nodes.up())
@@ -187,7 +195,7 @@ CAF_TEST(a new cluster refuses the data of another one) {
   {
     testing::cluster old{machines, options};
     old.start_all();
-    old.propose_surely(one, "key", "old");
+    old.propose_surely("key", "key", "old");
   }
   testing::cluster fresh{machines, options};
   fresh.start_all();
@@ -199,6 +207,6 @@ CAF_TEST(a new cluster refuses the data of another one) {
     },
     "the partition has started with the data of another cluster");
   CAF_CHECK(failure.find("the state machine has data of cluster") != std::string::npos);
-  auto refused = fresh.call(1, propose{one, "key", "new"});
+  auto refused = fresh.call(1, cluster_test::add_word("key", "new"));
   CAF_CHECK(!refused && refused.error().message.find("data of cluster") != std::string::npos);
 }

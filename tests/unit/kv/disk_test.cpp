@@ -47,7 +47,7 @@ public:
   std::optional<Answer> ask(const Handle& to, Question question) {
     auto answer = self_->request(to, caf::infinite, std::move(question));
     caf::scoped_actor other{system_}; // the machine answers its query after the first attempt
-    other->request(machine.queries, caf::infinite, question_for("k/1", source))
+    other->request(machine.plain, caf::infinite, question_for("k/1", source))
       .receive([](const machine_answer&) {},
                [&](const caf::error& why) {
                  if (cafx::describe(system_, why).find("waits for space") != std::string::npos) {
@@ -67,13 +67,14 @@ public:
     next.index = log_index{number};
     next.time = {(number * 150) << hlc_timestamp::counter_bits, 1};
     next.type = kv::transaction_type;
-    next.payload = bytes{kv::encode(kv::transaction{}.put("k/" + std::to_string(number), value_of(number)))};
+    next.key_hash = route_key("k/");
+    next.payload = encode(kv::transaction{}.put("k/" + std::to_string(number), value_of(number)));
     return ask<applied>(machine.plain, apply_entries{source, {next}, false});
   }
 
   bool has(std::uint64_t number, partition_id partition) {
-    auto found = ask<machine_answer>(machine.queries, question_for("k/" + std::to_string(number), partition));
-    return found && kv::decode<kv::answer>(found->payload)->items.at(0).value == value_of(number);
+    auto found = ask<machine_answer>(machine.plain, question_for("k/" + std::to_string(number), partition));
+    return found && decode<kv::answer>(found->payload)->items.at(0).value == value_of(number);
   }
 
   durable_state open(partition_id partition) {
@@ -91,7 +92,7 @@ private:
   }
 
   static machine_query question_for(const std::string& key, partition_id partition) {
-    return {partition, bytes{kv::encode(kv::question{kv::topic::item, key, {}, {}, 1, {}})}};
+    return {partition, encode(kv::question{kv::topic::item, key, {}, {}, 1})};
   }
 
   /// Returns when the database is closed.

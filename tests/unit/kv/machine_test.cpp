@@ -23,7 +23,8 @@ constexpr moving_state upper_half{operation_id{5}, one, two, true, hash_range{},
 entry entry_of(const kv::transaction& work) {
   entry made;
   made.type = kv::transaction_type;
-  made.payload = bytes{kv::encode(work)};
+  made.payload = encode(work);
+  made.key_hash = work.key_hash().value_or(any_key);
   return made;
 }
 
@@ -50,7 +51,9 @@ public:
     auto next = entry_of(work);
     next.index = log_index{++last_[partition]};
     next.time = {time << hlc_timestamp::counter_bits, 1};
-    return ask<applied>(machine_.plain, apply_entries{partition, {next}, false});
+    next.time.time += jumped << hlc_timestamp::counter_bits;
+    next.steady_time = std::chrono::milliseconds{time};
+    return ask<applied>(machine_.plain, apply_entries{partition, {next}, false, results_kept});
   }
 
   /// The next entry has the same index as the last one.
@@ -59,24 +62,25 @@ public:
   }
 
   kv::answer ask_store(const kv::question& what, partition_id partition = one) {
-    auto answer = ask<machine_answer>(machine_.queries, machine_query{partition, bytes{kv::encode(what)}});
-    return kv::decode<kv::answer>(answer.payload).value();
+    auto answer = ask<machine_answer>(machine_.plain, machine_query{partition, encode(what)});
+    return decode<kv::answer>(answer.payload).value();
   }
 
   kv::item get(const std::string& key, partition_id partition = one) {
-    return ask_store({kv::topic::item, key, {}, {}, 1, {}}, partition).items.at(0);
+    return ask_store({kv::topic::item, key, {}, {}, 1}, partition).items.at(0);
   }
 
   kv::answer changes(const std::string& prefix, kv::revision since, std::uint64_t limit = 1000,
                      partition_id partition = one) {
-    return ask_store({kv::topic::changes, prefix, {}, since, limit, {}}, partition);
+    return ask_store({kv::topic::changes, prefix, {}, since, limit}, partition);
   }
 
-  /// Moves all keys from partition 1 to partition 2.
-  void move_keys() {
-    auto part = ask<state_chunk>(machine_.divisible, export_range{upper_half, 1, {}, std::size_t{1} << 20});
+  /// Moves all keys from partition 1 to partition 2, at these steady times of both.
+  void move_keys(duration source, duration target) {
+    auto part = ask<state_chunk>(machine_.divisible, export_range{upper_half, 1, {}, std::size_t{1} << 20, source});
     CAF_REQUIRE(part.last);
     import_range arriving{upper_half, log_index{++last_[two]}, 0, part.data, true};
+    arriving.steady_time = target;
     CAF_REQUIRE(ask<import_result>(machine_.divisible, arriving).ok);
     ask<applied>(machine_.divisible, drop_range{upper_half, one, log_index{++last_[one]}});
   }
@@ -90,7 +94,13 @@ public:
     return result;
   }
 
+  durable_state open() {
+    return ask<durable_state>(machine_.full, get_durable_index{one});
+  }
+
   test::temporary_directory directory;
+  std::uint64_t jumped = 0; ///< Milliseconds by which the tickets are ahead of the steady time.
+  log_index results_kept;
 
 private:
   test::plain_config config_;
@@ -130,7 +140,7 @@ CAF_TEST(the state machine passes the conformance cases) {
   };
   for (const auto* folder : {"folder0/", "folder1/", "folder2/"})
     for (auto topic : {kv::topic::range, kv::topic::changes})
-      with.questions.emplace_back(kv::encode(kv::question{topic, folder, {}, {}, 1000, {}}));
+      with.questions.push_back(encode(kv::question{topic, folder, {}, {}, 1000}));
   for (const auto& each : testing::machine_conformance_cases()) {
     CAF_MESSAGE(each.name);
     CAF_CHECK_EQUAL(each.run(with), "");
@@ -163,18 +173,51 @@ CAF_TEST(keys do not change by time alone while they move) {
   CAF_CHECK(x.get("a/lock").exists);
 }
 
-CAF_TEST(a lease does not end early when its key moves to a partition with another clock) {
-  machine_fixture x;
-  x.apply(1000, kv::transaction{}.put("a/lock", "ann", 100ms));
-  x.apply(500'000, kv::transaction{}.put("b/1", "x"), two);
-  x.move_keys();
-  CAF_CHECK(!x.get("a/lock").exists);
-  for (auto time : {900'000, 900'100}) { // partition 2 was idle for a long time
-    x.apply(time, kv::transaction{}.put("a/1", "x"), two);
-    CAF_CHECK(x.get("a/lock", two).exists);
+CAF_TEST(a lease keeps its remaining time when its key moves to a partition with another clock) {
+  for (std::uint64_t there : {10u, 900'000u}) {
+    machine_fixture x;
+    x.apply(900, kv::transaction{}.put("a/old", "eve", 1ms));
+    x.apply(1000, kv::transaction{}.put("a/lock", "ann", 100ms).put("a/overdue", "bob", 5ms));
+    x.move_keys(1040ms, std::chrono::milliseconds{there});
+    CAF_CHECK(!x.get("a/lock").exists);
+    x.apply(there + 60, kv::transaction{}.put("a/1", "x"), two);
+    CAF_CHECK(x.get("a/lock", two).exists && !x.get("a/overdue", two).exists);
+    x.apply(there + 61, kv::transaction{}.put("a/1", "x"), two);
+    CAF_CHECK(!x.get("a/lock", two).exists);
   }
-  x.apply(900'101, kv::transaction{}.put("a/1", "x"), two);
-  CAF_CHECK(!x.get("a/lock", two).exists);
+}
+
+CAF_TEST(a jump of the tickets ends no lease) {
+  machine_fixture x;
+  x.apply(1000, kv::transaction{}.put("a/lock", "ann", 20s));
+  x.jumped = 3'600'000;
+  x.apply(1001, kv::transaction{}.put("a/1", "x"));
+  CAF_CHECK(x.get("a/lock").exists);
+}
+
+CAF_TEST(only the last write of a key in a transaction decides on its lease) {
+  machine_fixture x;
+  x.apply(1, kv::transaction{}
+               .put("a/1", "x", 1ms)
+               .put("a/1", "y")
+               .put("a/2", "x", 1ms)
+               .put("a/2", "y", std::chrono::milliseconds::max()));
+  x.apply(1000, kv::transaction{}.put("a/3", "x"));
+  CAF_CHECK(x.get("a/1").exists && x.get("a/2").exists);
+}
+
+CAF_TEST(results are stored until the log has kept them) {
+  machine_fixture x;
+  auto create = kv::transaction{}.expect("a/1", {}).put("a/1", "x");
+  auto first = x.apply(1, create).results.at(0);
+  x.apply(2, kv::transaction{}.put("a/2", "x"));
+  auto refused = x.apply(3, kv::transaction{}).results.at(0);
+  CAF_CHECK((x.open().results == stored_results{{}, {first, refused}}));
+  x.results_kept = log_index{2};
+  auto last = x.apply(4, create).results.at(0);
+  CAF_CHECK((x.open().results == stored_results{log_index{2}, {refused, last}}));
+  x.forget_last(one);
+  CAF_CHECK(x.apply(4, create).results.at(0) == last);
 }
 
 CAF_TEST(revisions of a key ascend when it moves to a partition with a slower clock) {
@@ -182,7 +225,7 @@ CAF_TEST(revisions of a key ascend when it moves to a partition with a slower cl
   x.apply(5000, kv::transaction{}.put("a/1", "old"));
   auto old = x.get("a/1").changed;
   x.apply(1000, kv::transaction{}.put("b/1", "x"), two);
-  x.move_keys();
+  x.move_keys(5000ms, 1000ms);
   x.apply(1001, kv::transaction{}.put("a/1", "new"), two);
   CAF_CHECK(x.get("a/1", two).changed > old);
   auto news = x.changes("a/", old, 1000, two);
@@ -194,15 +237,14 @@ CAF_TEST(a transaction changes all keys or none) {
   machine_fixture x;
   x.apply(1, kv::transaction{}.put("a/1", "x").put("a/2", "y"));
   auto changed = x.get("a/1").changed;
-  x.apply(2, kv::transaction{}.expect("a/1", changed).expect("a/2", {}).remove("a/1").put("a/3", "z"));
+  auto second = x.apply(2, kv::transaction{}.expect("a/1", changed).expect("a/2", {}).remove("a/1").put("a/3", "z"));
   CAF_CHECK(x.get("a/1").exists && !x.get("a/3").exists);
-  x.apply(3, kv::transaction{}.expect("a/1", changed).expect("a/2", changed).remove("a/1").put("a/3", "z"));
+  auto third =
+    x.apply(3, kv::transaction{}.expect("a/1", changed).expect("a/2", changed).remove("a/1").put("a/3", "z"));
   CAF_CHECK(!x.get("a/1").exists && x.get("a/3").exists);
-  auto outcome = [&x](std::uint64_t time) {
-    return x.ask_store({kv::topic::outcome, "a/1", {}, {}, 1, {time << hlc_timestamp::counter_bits, 1}});
-  };
-  CAF_CHECK(!outcome(2).items.at(0).exists && outcome(3).items.at(0).exists);
-  CAF_CHECK(outcome(4).forgotten);
+  CAF_CHECK(!decode<kv::outcome>(second.results.at(0).answer)->applied);
+  auto found = decode<kv::outcome>(third.results.at(0).answer);
+  CAF_CHECK(found->applied && found->changed == x.get("a/3").changed);
 }
 
 CAF_TEST(an entry that is delivered again changes nothing) {
@@ -217,9 +259,9 @@ CAF_TEST(an entry that is delivered again changes nothing) {
 
 CAF_TEST(an entry without a valid transaction is refused and changes nothing) {
   machine_fixture x;
-  CAF_CHECK(x.apply(1, kv::transaction{}.put("a/1", "x")).failures.empty());
-  CAF_CHECK_EQUAL(x.apply(2, kv::transaction{}.put("a/1", "y").put("b/1", "y")).failures.size(), 1u);
-  CAF_CHECK_EQUAL(x.apply(3, kv::transaction{}).failures.size(), 1u);
+  CAF_CHECK(x.apply(1, kv::transaction{}.put("a/1", "x")).results.empty());
+  CAF_CHECK_EQUAL(x.apply(2, kv::transaction{}.put("a/1", "y").put("b/1", "y")).results.size(), 1u);
+  CAF_CHECK_EQUAL(x.apply(3, kv::transaction{}).results.size(), 1u);
   CAF_CHECK_EQUAL(x.get("a/1").value, "x");
 }
 
@@ -247,7 +289,7 @@ CAF_TEST(a page ends at its number of items or after a mebibyte and the next one
   for (const auto* key : {"big/1", "big/2", "big/3"})
     x.apply(++time, kv::transaction{}.put(key, std::string(600'000, 'x')));
   auto scan = [&](const std::string& after, std::uint64_t limit) {
-    return x.ask_store({kv::topic::range, "big/", after, {}, limit, {}}).items;
+    return x.ask_store({kv::topic::range, "big/", after, {}, limit}).items;
   };
   CAF_CHECK_EQUAL(scan({}, 1).size(), 1u);
   auto page = scan({}, 1000);

@@ -39,11 +39,10 @@ public:
     if (next.what.what == lin::action::compare_and_set)
       work.expect(key, known.changed);
     if (next.what.what == lin::action::read)
-      ask(next, {kv::topic::item, key, {}, {}, 1, {}});
+      ask(next, {kv::topic::item, key, {}, {}, 1});
     else
       next.written = cluster_.ask<client_write_result>(
-        cluster_.client,
-        client_write{key, kv::transaction_type, bytes{kv::encode(work.put(key, std::to_string(asked_)))}, 20s});
+        cluster_.client, client_write{key, kv::transaction_type, encode(work.put(key, std::to_string(asked_))), 20s});
     open_.push_back(std::move(next));
   }
 
@@ -72,7 +71,7 @@ private:
   };
 
   void ask(request& by, const kv::question& what) {
-    by.asked = cluster_.ask<client_query_result>(cluster_.client, client_query{what.key, bytes{kv::encode(what)}});
+    by.asked = cluster_.ask<client_query_result>(cluster_.client, client_query{what.key, encode(what)});
   }
 
   /// Returns true if the request has ended.
@@ -83,34 +82,25 @@ private:
       return false;
     const auto& result = each.written->value->result;
     if (result.code != status::success) {
+      CAF_CHECK(result.code != status::result_lost);
       if (outcome(result.code) == proposal_outcome::unknown)
         done_.push_back(each.what);
       return true;
     }
     if (each.what.what == lin::action::compare_and_set) {
-      ask(each, {kv::topic::outcome, key_of(each.what.key), {}, {}, 1, result.ticket});
-      return false;
+      each.what.swapped = decode<kv::outcome>(result.answer).value().applied;
+      swapped += each.what.swapped ? 1 : 0;
     }
     return end(each.what);
   }
 
   bool finish(request& each) {
     const auto& result = each.asked->value->result;
-    auto found = result.code == status::success ? kv::decode<kv::answer>(result.answer) : std::nullopt;
-    if (!found || found->forgotten) {
-      CAF_CHECK(!found || !found->forgotten);
-      if (each.what.what != lin::action::read)
-        done_.push_back(each.what);
+    if (result.code != status::success)
       return true;
-    }
-    const auto& item = found->items.at(0);
-    if (each.what.what == lin::action::read) {
-      each.what.value = item.exists ? std::stoull(item.value) : 0;
-      known_[each.what.key] = item;
-    } else {
-      each.what.swapped = item.exists;
-      swapped += item.exists ? 1 : 0;
-    }
+    auto item = decode<kv::answer>(result.answer).value().items.at(0);
+    each.what.value = item.exists ? std::stoull(item.value) : 0;
+    known_[each.what.key] = item;
     return end(each.what);
   }
 

@@ -79,6 +79,14 @@ CAF_TEST(a client uses all functions of the store) {
   use_all(x.store());
 }
 
+CAF_TEST(a transaction with the key of another folder is refused) {
+  store_cluster x;
+  auto written = x.call(
+    1, propose{.type = kv::transaction_type, .payloads = encode(kv::transaction{}.put("a/1", "x")), .key = "b/1"});
+  CAF_CHECK(!written && written.error().code == status::refused);
+  CAF_CHECK(!x.store().get("a/1")->exists);
+}
+
 CAF_TEST(one node of the process is enough to use the store) {
   test::temporary_directory directory;
   test::plain_config config;
@@ -123,9 +131,9 @@ CAF_TEST(logs are compacted and a new node receives the store) {
   x.start_for_client(fourth);
   check(x.call(fourth, join{}));
   x.check_replicas();
-  query asked{one, bytes{kv::encode(kv::question{kv::topic::item, "folder4/x", {}, {}, 1, {}})}, read_policy::local};
+  query asked{one, encode(kv::question{kv::topic::item, "folder4/x", {}, {}, 1}), read_policy::local};
   asked.forward = false;
-  auto found = kv::decode<kv::answer>(x.call(fourth, asked)->answer);
+  auto found = decode<kv::answer>(x.call(fourth, asked)->answer);
   CAF_REQUIRE(found && found->items.size() == 1);
   CAF_CHECK_EQUAL(found->items[0].value, "199");
 }
@@ -194,7 +202,7 @@ CAF_TEST(a watch has each change once while leaders fail and keys move) {
   x.check_replicas();
 }
 
-CAF_TEST(a lock is free only after its lease although leaders fail and keys move) {
+CAF_TEST(a lock is free only after its lease although leaders fail and keys move and clocks jump) {
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     testing::cluster_options options;
     options.seed = seed;
@@ -212,6 +220,10 @@ CAF_TEST(a lock is free only after its lease although leaders fail and keys move
       auto taken = store.compare_and_set("locks/door", {}, "ann", 3s);
       CAF_REQUIRE(taken && taken->applied);
       make_trouble();
+      for (auto number : x.up()) {
+        auto clock = x.call(number, get_clock{}).value();
+        CAF_REQUIRE(clock.advance({clock.now().time + (std::uint64_t{60'000} << hlc_timestamp::counter_bits), 0}));
+      }
       for (auto is_free = false; !is_free; x.scheduler.run_for(50ms)) {
         auto next = store.compare_and_set("locks/door", {}, "bob");
         check(next);
@@ -220,6 +232,30 @@ CAF_TEST(a lock is free only after its lease although leaders fail and keys move
       auto held = x.now() - before;
       CAF_CHECK(held > 3s && held < 15s);
       CAF_REQUIRE(store.remove("locks/door"));
+    }
+  }
+}
+
+CAF_TEST(a lock keeps its time in a merge of an old and a young partition) {
+  for (auto is_source_older : {false, true}) {
+    store_cluster x;
+    auto store = x.store();
+    x.scheduler.run_for(10min);
+    auto young = x.call(1, split_partition(one)).value().partition;
+    std::vector<std::string> keys{"f", "f"};
+    while (route_key(keys[0] + "/lock") > key_hash_max / 2)
+      keys[0] += "f";
+    while (route_key(keys[1] + "/lock") <= key_hash_max / 2 + 1)
+      keys[1] += "f";
+    for (const auto& folder : keys)
+      check(store.put(folder + "/lock", "ann", 60s));
+    auto taken = x.now();
+    x.scheduler.run_for(30s);
+    check(x.call(1, is_source_older ? merge_partitions(young, one) : merge_partitions(one, young)));
+    for (auto [at, exists] : {std::pair{59s, true}, std::pair{65s, false}}) {
+      x.scheduler.run_for(taken + at - x.now());
+      for (const auto& folder : keys)
+        CAF_CHECK(store.get(folder + "/lock").value().exists == exists);
     }
   }
 }

@@ -17,11 +17,12 @@ namespace {
 
 constexpr partition_id first{1};
 
-/// Refuses entries with a long reason, and answers each question with as many bytes as it names.
+/// Refuses the payload "refused", and repeats the others. Answers each question with as many bytes as it names.
 struct filler : keyed_map {
-  void apply(const entry& next) override {
-    if (next.type == "refused")
-      throw refused{std::string(1024, 'r')};
+  bytes apply(const entry& next) override {
+    if (next.payload.view() == "refused")
+      throw refused{"no"};
+    return next.payload;
   }
 
   bytes query(const bytes& question) override {
@@ -38,7 +39,6 @@ struct limited_node : client_process {
   explicit limited_node(const client_port_limits& limits) {
     raft_parts parts{.wal = memory_wal(), .transport = middleman_transport()};
     auto settings = raft_config::quick();
-    settings.proposal_queue_entries_max = 20'000;
     auto started = spawn_raft(system, settings, parts, spawn_keyed_state<filler>(system));
     CAF_REQUIRE(started.ok());
     node = *started;
@@ -120,14 +120,38 @@ CAF_TEST(an answer above sixteen mebibytes ends the connection and the client co
   client_process client;
   auto remote = connect(client.system, server.where, patience).value();
   caf::scoped_actor self{client.system};
-  propose_batch batch{first, {17'000, {"refused", bytes{"x"}}}};
+  propose_batch batch{{},
+                      {100'000, {"t", bytes{"x"}}}}; // each entry gets the refusal of a request without a destination
   self->request(remote, caf::infinite, batch);
   CAF_CHECK(eventually([&] { return net::state_of(client.system)->counters.broken_packets == 1u; }));
-  batch.entries.resize(100);
+  batch.entries.assign(100, {.type = "t", .payload = bytes{"x"}, .key = "t"});
   CAF_CHECK(eventually([&] {
     auto again = connect(client.system, server.where, patience);
     return again && call(*again, batch).ok();
   }));
+}
+
+CAF_TEST(keys and terms and results pass the client port) {
+  limited_node server{{}};
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  auto written = call(remote, propose{.payloads = "a", .key = "k"});
+  CAF_CHECK(written && written->answer.view() == "a");
+  auto mixed = call_unchecked(remote, propose{.payloads = {bytes{"b"}, bytes{"refused"}}, .key = "k"}).value();
+  CAF_CHECK(mixed.code == status::refused);
+  CAF_CHECK((mixed.results == std::vector<payload_result>{{bytes{"b"}}, {bytes{"no"}, true}}));
+  CAF_CHECK(call(remote, propose{.payloads = "a"}).error().code == status::invalid_argument);
+  CAF_CHECK((call(remote, propose{system_partition, "t", "a"}).ok())); // partition 0 differs from no partition
+  auto is_fenced = [&](auto request) {
+    request.partition = first;
+    request.expected_term = raft_term{99};
+    return call(remote, request).error().code == status::term_changed;
+  };
+  CAF_CHECK((is_fenced(propose{.payloads = "a", .key = "k"})));
+  CAF_CHECK((is_fenced(propose_batch{.entries = {{.type = "t", .payload = bytes{"a"}, .key = "k"}}})));
+  CAF_CHECK(is_fenced(commit_proposal{.ticket = written->ticket})
+            && is_fenced(rollback_proposal{.ticket = written->ticket}));
+  CAF_CHECK(is_fenced(query{}) && is_fenced(read_barrier{}));
 }
 
 CAF_TEST(the client refuses a request that would close its connection) {

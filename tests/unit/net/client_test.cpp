@@ -25,6 +25,12 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
       result.reason = x.type;
       return result;
     },
+    [](const worker_request& x) {
+      return worker_result{status::success, x.payload};
+    },
+    [](const read_applied& x) {
+      return applied_page{status::success, {}, {}, {x.from}};
+    },
     [](const wait_for_leader& x) {
       return leader_result{status::success, {}, raft_term{x.partition.value()}};
     },
@@ -42,6 +48,7 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
         return error_of({status::unknown_partition, "a reason of the library"});
       return caf::make_error(caf::sec::runtime_error, std::string{"an error with content"});
     },
+    [](const reseed&) { return operation_result{}; },
     [](const join&) {
       return operation_result{status::success, "joined"};
     },
@@ -79,6 +86,7 @@ raft_actor::behavior_type answer(raft_actor::pointer self) {
     [](const get_settings&) {
       return node_settings{{{"port", "7000"}}};
     },
+    [](const get_clock&) { return hybrid_clock{}; },
     [](const get_metrics&) { return node_metrics{"kommander_members 3"}; },
     [](const get_pending_tickets&) {
       return pending_tickets{status::success, {{{7, 8}, log_index{2}, 3, 4, 5}}};

@@ -209,6 +209,8 @@ CAF_TEST(no message is longer than its weight) {
   e.type = std::string(255, 'x');
   e.payload = bytes{std::string(1 << 20, 'x')};
   e.origin = {client_id{most}, most};
+  e.key_hash = key_hash_max;
+  e.steady_time = steady_time_max;
   for (const raft_message_body& body : std::vector<raft_message_body>{
          vote_request{true, true, at}, append_request{at, log_index{most}, {e, e, e}},
          append_reply{true, log_index{most}, at, log_index{most}}, heartbeat{at, most, true, true},

@@ -250,7 +250,7 @@ struct staged_replicas {
     x.parts.factory = [this](partition_id) -> machine_handle {
       if (factory_throws)
         throw std::runtime_error{"no room"};
-      return x.fake<state_machine>([](const apply_entries&) { return applied{}; });
+      return x.fake<state_machine>([](const apply_entries&) { return applied{}; }, no_queries);
     };
     return x.parts;
   }

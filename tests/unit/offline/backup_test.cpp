@@ -38,10 +38,12 @@ struct journal : keyed_map {
     may_load.wait(false);
   }
 
-  void apply(const entry& next) override {
+  bytes apply(const entry& next) override {
     if (next.payload.view() == "poison")
       throw std::runtime_error{"no machine can apply this"};
-    values[next.type] += next.payload.view();
+    values[next.type] +=
+      next.payload.view() == "version" ? std::to_string(version_in_effect) : std::string{next.payload.view()};
+    return {};
   }
 };
 
@@ -49,7 +51,7 @@ struct journal : keyed_map {
 class stored_node {
 public:
   stored_node(const std::string& name, const std::string& folder, const std::string& others = {},
-              bool keeps_data = true)
+              bool keeps_data = true, std::uint32_t version = 1)
     : port{free_port()} {
     auto settings = raft_config::quick();
     settings.node_name = name;
@@ -63,7 +65,7 @@ public:
     if (keeps_data)
       options.folder = folder + "/data";
     options.save_every = 20;
-    auto started = spawn_raft(system_, settings, spawn_keyed_state<journal>(system_, options));
+    auto started = spawn_raft(system_, settings, machine_handle{spawn_keyed_state<journal>(system_, options), version});
     if (!started)
       CAF_FAIL(started.error().message);
     node = *std::move(started);
@@ -95,8 +97,16 @@ private:
   caf::actor_system system_{config_};
 };
 
+/// Returns a proposal with a key that the partition owns.
+propose text_for(partition_id partition, const std::string& type, const std::string& text) {
+  return {.partition = partition,
+          .type = type,
+          .payloads = text,
+          .key = request_key::of_hash(partition == first ? 0 : key_hash_max)};
+}
+
 propose numbered(partition_id partition, std::uint64_t sequence) {
-  propose next{partition, "text", std::to_string(sequence) + " "};
+  auto next = text_for(partition, "text", std::to_string(sequence) + " ");
   next.client = client_id{77};
   next.sequence = sequence;
   return next;
@@ -240,7 +250,7 @@ struct crafted_backup {
     CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
     for (std::uint64_t i = 1; i <= 5; ++i)
       CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
-    propose manual{first, "text", "undecided"};
+    auto manual = text_for(first, "text", "undecided");
     manual.auto_commit = false;
     CAF_REQUIRE(call(old.node, manual).ok());
     time = copy_all(old, folder);
@@ -377,7 +387,7 @@ CAF_TEST(a backup under writes becomes a larger cluster with other names) {
   CAF_CHECK(call(one.node, numbered(first, last)).ok());
   CAF_CHECK_EQUAL(one.read(first, "text"), text);
   CAF_CHECK(call(one.node, numbered(first, last + 1)).ok());
-  propose fresh{first, "fresh", "x"};
+  auto fresh = text_for(first, "fresh", "x");
   fresh.client = client_id{78};
   fresh.sequence = 1;
   auto written = call(one.node, fresh);
@@ -400,7 +410,7 @@ CAF_TEST(data that are only in the log are restored from the log) {
   {
     stored_node old{"n1", files / "old", {}, false};
     CAF_REQUIRE(call(old.node, wait_for_leader{second}).ok());
-    auto poison = call(old.node, propose{first, "text", "poison"});
+    auto poison = call(old.node, text_for(first, "text", "poison"));
     CAF_REQUIRE(!poison.ok());
     auto ticket = parse_timestamp(poison.error().message.substr(poison.error().message.rfind(' ') + 1));
     CAF_REQUIRE(ticket);
@@ -418,6 +428,39 @@ CAF_TEST(data that are only in the log are restored from the log) {
     CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
     CAF_CHECK(call(one.node, numbered(first, 100)).ok());
     CAF_CHECK_EQUAL(one.read(first, "text"), numbers(100));
+  }
+}
+
+CAF_TEST(a restored cluster keeps the version of each entry and refuses an older state machine) {
+  for (auto keeps_data : {false, true}) {
+    test::temporary_directory files{true};
+    auto backup = files / "backup";
+    auto write_under = [](stored_node& one, std::uint32_t version) {
+      CAF_REQUIRE(test::eventually([&] {
+        auto barrier = call(one.node, read_barrier{second});
+        return barrier && barrier->machine_version == version;
+      }));
+      CAF_REQUIRE(call(one.node, text_for(second, "text", "version")).ok());
+    };
+    for (std::uint32_t version : {1, 2}) {
+      stored_node old{"n1", files / "old", {}, keeps_data, version};
+      write_under(old, version);
+      if (version == 2)
+        CAF_REQUIRE(seal_backup(backup, copy_all(old, backup)).ok());
+    }
+    restore(backup, files / "new", "m1@127.0.0.1:4000");
+    {
+      test::middleman_config config;
+      caf::actor_system system{config};
+      auto settings = raft_config::quick();
+      settings.node_name = "m1";
+      settings.data_dir = files / "new/log";
+      auto older = spawn_raft(system, settings, spawn_keyed_state<journal>(system));
+      CAF_CHECK(!older && older.error().message.find("the cluster uses version 2") != std::string::npos);
+    }
+    stored_node one{"m1", files / "new", {}, keeps_data, 3};
+    write_under(one, 3);
+    CAF_CHECK_EQUAL(one.read(second, "text"), "123");
   }
 }
 

@@ -22,8 +22,8 @@ struct copying_replica : lone_replica {
     queue.push();
   }
 
-  void on_applied(log_index durable) override {
-    compactor.plan.handled(machine.delivery.handled(), durable);
+  void on_applied(const applied& reply) override {
+    compactor.plan.handled(machine.delivery.handled(), reply.durable_index);
     after_delivery();
     replica.flush_soon();
   }

@@ -24,9 +24,8 @@ struct machine_script {
   std::vector<caf::typed_response_promise<applied>> held;
 };
 
-using scripted_machine = divisible_state_machine::extend_with<query_handler, drop_handler>;
-
-inline scripted_machine::behavior_type play(scripted_machine::pointer self, std::shared_ptr<machine_script> x) {
+inline divisible_state_machine::behavior_type play(divisible_state_machine::pointer self,
+                                                   std::shared_ptr<machine_script> x) {
   auto note = [x](std::string line) { x->heard.push_back(std::move(line)); };
   return {
     [=](const apply_entries& committed) -> caf::result<applied> {
@@ -144,7 +143,7 @@ public:
 
   void release_machine() {
     script->holds = false;
-    caf::anon_send(parts.machine.drops, drop_partition{p});
+    caf::anon_send(parts.machine.full, drop_partition{p});
     scheduler.settle();
   }
 
@@ -172,7 +171,7 @@ public:
     after_delivery();
   }
 
-  void on_applied(log_index) override {
+  void on_applied(const applied&) override {
     after_delivery();
   }
 

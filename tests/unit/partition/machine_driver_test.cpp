@@ -20,12 +20,14 @@ CAF_TEST(the next entries follow the answer to the last ones) {
   CAF_CHECK(x.machine.settled() == second && !x.machine.is_awaited() && !x.machine.silent_for());
 }
 
-CAF_TEST(the reason of a refused entry is kept for its ticket) {
+CAF_TEST(the reason of a refused entry is kept for its caller) {
   test::lone_replica x;
   x.start();
-  x.script->answer.failures = {{x.core.log().last() + 1, "no funds"}};
-  auto ticket = x.core.log().find(x.write("a"))->time;
-  CAF_CHECK(x.machine.with_refusal({status::success, ticket, {}, {}, {}}).reason == "no funds");
+  x.script->answer.results = {{x.core.log().last() + 1, bytes{"no funds"}, true}};
+  auto index = x.write("a");
+  propose_result result{status::success, x.core.log().find(index)->time, index, {}, {}};
+  x.machine.delivery.explain(index, {}, result);
+  CAF_CHECK(result.code == status::refused && result.reason == "no funds");
   CAF_CHECK(x.errors == test::script_lines{"no funds"});
   CAF_CHECK(!x.machine.halted());
 }

@@ -12,7 +12,9 @@ using namespace std::chrono_literals;
 namespace {
 
 struct fixture : test::replying_replica {
-  propose_result offer(const propose& request) {
+  /// A request without a key gets one that stays in the partition.
+  propose_result offer(propose request) {
+    request.key = request.key ? request.key : request_key::of_hash(0);
     parts.proposals->try_take(cost_of(request));
     test::answer_slot<propose_result> result;
     submit(part, request, result);
@@ -34,7 +36,7 @@ CAF_TEST(a refused proposal appends nothing and returns its charge) {
   CAF_CHECK(x.offer({x.p, "test", "four"}).code == status::payload_too_large);
   CAF_CHECK(x.offer({x.p, std::string(256, 't'), "a"}).code == status::invalid_argument);
   propose moving{x.p, "test", "a"};
-  moving.key_hash = key_hash_max;
+  moving.key = request_key::of_hash(key_hash_max);
   CAF_CHECK(x.offer(moving).code == status::partition_moved);
   CAF_CHECK(x.core.log().last() == last && !x.part.leads(key_hash_max) && x.part.leads(0));
 }

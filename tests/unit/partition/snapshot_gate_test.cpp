@@ -36,6 +36,18 @@ snapshot_chunk_input part_of(std::size_t size) {
 
 CAF_TEST_FIXTURE_SCOPE(snapshot_gate_tests, fixture)
 
+CAF_TEST(read only members have places of their own) {
+  snapshot_gate one{1, 0};
+  auto slow = one.enter([] {}, true);
+  auto next = one.enter([] {}, true);
+  auto voter = one.enter([] {});
+  CAF_CHECK(one.has_place(slow) && !one.has_place(next) && one.has_place(voter));
+  one.leave(voter);
+  CAF_CHECK(!one.has_place(next));
+  one.leave(slow);
+  CAF_CHECK(one.has_place(next));
+}
+
 CAF_TEST(transfers get their places in order) {
   CAF_CHECK((begun == std::vector<bool>{true, true, false, false}));
   CAF_CHECK(all[2]->waits(peer));

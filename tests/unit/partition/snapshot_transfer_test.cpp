@@ -14,8 +14,9 @@ struct follower_fixture : test::copying_replica {
   }
 
   /// Receives a snapshot from node 2, with the bytes that a real export has made. Returns its index.
-  log_index receive_snapshot() {
-    test::copying_replica source;
+  log_index receive_snapshot(std::uint32_t version = 1) {
+    test::copying_replica source{
+      {n1}, [=](partition_parts& own) { own.machine.version = own.birth.initial_machine_version = version; }};
     source.start();
     source.write("a");
     test::answer_slot<state_part> part;
@@ -43,6 +44,12 @@ CAF_TEST(a refused snapshot changes nothing) {
   x.receive_snapshot();
   CAF_CHECK((x.script->heard == test::script_lines{"import state", "abort import"}));
   CAF_CHECK(!x.machine.state().index() && !x.core.log().boundary().index && x.replica.works());
+}
+
+CAF_TEST(a snapshot of a higher version stops the partition before the state machine gets a part) {
+  follower_fixture x;
+  x.receive_snapshot(2);
+  CAF_CHECK(x.replica.failure().find("the cluster uses version 2") != std::string::npos && x.script->heard.empty());
 }
 
 CAF_TEST(a restored state with a missing part stops the partition) {

@@ -87,10 +87,11 @@ CAF_TEST(a call without an answer stops counting after its timeout) {
   CAF_CHECK(x.admit(peer, call_id{1}, start) == admitted);
   CAF_CHECK(x.admit(peer, call_id{2}, start + 3s) == admitted);
   CAF_CHECK(x.admit(peer, call_id{3}, start + 9s) == refused);
-  CAF_CHECK(x.admit(peer, call_id{3}, start + 10s) == admitted);
-  CAF_CHECK(x.admit(peer, call_id{4}, start + 10s) == refused);
+  CAF_CHECK(x.admit(peer, call_id{3}, start + 10s) == repeated); // its caller has got the refusal
+  CAF_CHECK(x.admit(peer, call_id{4}, start + 10s) == admitted);
+  CAF_CHECK(x.admit(peer, call_id{5}, start + 10s) == refused);
   x.served(peer, call_id{1}); // too late
-  CAF_CHECK(x.admit(peer, call_id{4}, start + 10s) == refused);
+  CAF_CHECK(x.admit(peer, call_id{6}, start + 10s) == refused);
 }
 
 CAF_TEST(a repeated call is carried out once) {

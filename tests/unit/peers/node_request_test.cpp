@@ -41,6 +41,9 @@ propose a_proposal() {
   x.auto_commit = false;
   x.client = client_id{7};
   x.sequence = 3;
+  x.key = "orders/1";
+  x.expected_term = raft_term{6};
+  x.not_before = {99, 2};
   x.decide_within = std::chrono::milliseconds{-5}; // the leader refuses it
   return x;
 }
@@ -72,12 +75,23 @@ std::vector<node_request> requests() {
     founding_request{{node_id{1}, node_id{2}}, a_cluster(), 5},
     forwarded_request{a_proposal()},
     forwarded_request{
-      propose_batch{partition_id{3}, {{"T", text("x")}, {"", {}, false, generation{3}, 77}}, client_id{8}, 2}},
+      propose_batch{partition_id{3}, {{"T", text("x")}, {"", {}, false, generation{3}, "key"}}, client_id{8}, 2}},
     forwarded_request{commit_proposal{partition_id{1}, {77, 2}}},
     forwarded_request{rollback_proposal{partition_id{2}, {78, 1}}},
     forwarded_request{checkpoint{partition_id{1}}},
-    forwarded_request{query{partition_id{9}, text("balance ann"), read_policy::follower, generation{2}, 5}},
+    forwarded_request{
+      query{partition_id{9}, text("balance ann"), read_policy::follower, generation{2}, "ann", true, {}, raft_term{4}}},
+    forwarded_request{worker_request{partition_id{9}, "mail", text("Hello"), "ann"}},
     status_request{{partition_id{1}, partition_id{700}}, false},
+    read_applied{{cursor_stage::arriving,
+                  partition_id{2},
+                  log_index{7},
+                  {5, 9},
+                  false,
+                  true,
+                  operation_id{4},
+                  partition_id{1},
+                  77}},
     status_request{{}, true}};
 }
 
@@ -103,9 +117,16 @@ std::vector<node_reply> replies() {
     founding_reply{status::success, node_id{(9ull << 32) + 1}, {}, a_cluster(), 6},
     forwarded_reply{status::node_is_not_leader, node_id{2}, "it is not the leader", {}},
     forwarded_reply{status::success, node_id{1}, {}, propose_result{status::success, {7, 1}, log_index{3}, {}, {}}},
+    forwarded_reply{
+      status::refused,
+      node_id{1},
+      {},
+      propose_result{status::refused, {7, 1}, log_index{3}, {}, "no", 0, text("a"), {{text("a")}, {text("no"), true}}}},
     forwarded_reply{status::success, node_id{1}, {}, propose_batch_result{{propose_result{}, propose_result{}}}},
     forwarded_reply{
       status::success, node_id{1}, {}, query_result{status::success, text("5"), log_index{9}, {}, {}, {}}},
+    applied_page{status::success, node_id{3}, {}, {log_cursor{}}, text("entries"), partition_id{4}},
+    forwarded_reply{status::success, node_id{1}, {}, worker_result{status::success, text("sent")}},
     status_report{status::success, node_id{3}, {}, text("state")}};
 }
 

@@ -141,6 +141,8 @@ private:
       return {};
     if (where.version != map.version)
       return " moves without a version";
+    if (where.read_only != was.read_only && where.replicas == was.replicas)
+      return where.former == was.former && where.phase == was.phase ? "" : " moves with a read-only member";
     switch (where.phase) {
       case placement_phase::settled:
         return was.phase == placement_phase::switching && where.replicas == was.replicas ? ""

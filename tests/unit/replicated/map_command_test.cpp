@@ -115,7 +115,7 @@ CAF_TEST(a command with an invalid member is refused) {
   CAF_CHECK(!is_read(map_prefer{partition_id{1}, {{}, std::string(65, 'z')}}));
   CAF_CHECK(!is_read(map_place{partition_id{1}, {}, static_cast<placement_phase>(3), {}}));
   CAF_CHECK(!is_read(map_place{partition_id{1}, {}, placement_phase::adding, ids({2, 1})}));
-  CAF_CHECK(!is_read(member_change{static_cast<member_step>(7), node_id{1}, {}, {}, false, {}}));
+  CAF_CHECK(!is_read(member_change{static_cast<member_step>(8), node_id{1}, {}, {}, false, {}}));
   auto text = text_of(step_of(member_step::leave, 3, true));
   text.back() = 2; // another flag
   CAF_CHECK(!decode_map_command(bytes{std::move(text)}));

@@ -25,6 +25,7 @@ class story {
 public:
   replicated_state state;
   std::uint64_t milliseconds = 1'000'000;
+  std::uint64_t jumped = 0; ///< Milliseconds by which the tickets are ahead of the steady time.
 
   /// Commits the entries as one proposal. Returns the effect of the last one.
   replicated_state::effect commit(std::vector<entry> entries) {
@@ -34,6 +35,7 @@ public:
       x.index = state.index() + 1;
       x.term = raft_term{1};
       x.time = ticket();
+      x.steady_time = std::chrono::milliseconds{milliseconds};
       last = state.commit(std::move(x));
       if (last.deliver)
         delivered.push_back(*last.deliver);
@@ -42,7 +44,7 @@ public:
   }
 
   [[nodiscard]] hlc_timestamp ticket() const {
-    return {(milliseconds << hlc_timestamp::counter_bits) | counter_, 1};
+    return {((milliseconds + jumped) << hlc_timestamp::counter_bits) | counter_, 1};
   }
 
   replicated_state::effect request(std::uint64_t client, std::uint64_t sequence, std::string payload = "x") {
@@ -403,6 +405,35 @@ struct two_partitions {
 };
 
 } // namespace
+
+CAF_TEST(a jump of the tickets ends no session) {
+  story log;
+  log.request(7, 1);
+  log.jumped = 1000 * hour;
+  log.request(8, 1);
+  CAF_CHECK(!log.request(7, 1).deliver);
+  CAF_CHECK(log.request(7, 2).deliver.has_value());
+}
+
+CAF_TEST(sessions and deadlines keep their remaining time when they move to a log with another steady time) {
+  for (std::uint64_t there : {std::uint64_t{1}, 100 * hour}) {
+    two_partitions x;
+    x.source.milliseconds = 10 * hour;
+    x.source.jumped = 1000 * hour;
+    x.source.request(7, 1);
+    x.source.commit({{{}, {}, {}, entry_kind::prepared, "t", prepare(11 * hour * 1000, text("p"), 1500)}});
+    auto ticket = x.source.ticket();
+    x.source.milliseconds += hour - 500;
+    x.source.commit({control(change_of(ownership_step::fence))});
+    x.target.milliseconds = there;
+    x.import("data");
+    const auto& state = x.target.state;
+    CAF_CHECK(state.milliseconds() == x.source.state.milliseconds());
+    CAF_CHECK(state.tickets().open().at(ticket).decide_before == (there + 500) * 1000);
+    CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 500}), 1u);
+    CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 501}), 0u);
+  }
+}
 
 CAF_TEST(a fence refuses only the moving keys) {
   two_partitions x;

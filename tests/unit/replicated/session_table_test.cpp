@@ -21,6 +21,7 @@ std::optional<session_table> read_sessions(const std::vector<unsigned>& clients,
     for (auto sequence = 1u; sequence <= results; ++sequence)
       out(sequence, hlc_timestamp{sequence, client}, log_index{sequence});
   }
+  out(0u); // the steady time
   session_table table;
   byte_reader in{bytes{std::move(encoded)}};
   in(table);
@@ -40,7 +41,7 @@ struct small_table {
     entry next;
     static std::uint64_t tickets = 0; // unique in all tables
     next.time = hlc_timestamp{++tickets, 1};
-    ++now;
+    next.steady_time = std::chrono::milliseconds{++now};
     next.origin = {client_id{client}, sequence};
     return table.commit(next, now).what;
   }
@@ -93,11 +94,11 @@ CAF_TEST(counted sessions have a limit that keeps no dated session out and ends 
   small_table x;
   for (std::uint64_t client = 1; client <= 4; ++client)
     CAF_CHECK(x.commit(client, 1) == knowledge::fresh);
-  CAF_CHECK_EQUAL(x.table.counted(x.now), 4u);
+  CAF_CHECK_EQUAL(x.table.counted(std::chrono::milliseconds{x.now}), 4u);
   CAF_CHECK(x.commit(5, 1) == knowledge::no_room);
   x.crowd(100, 10);
   x.now += session_table::expiry_milliseconds;
-  CAF_CHECK_EQUAL(x.table.counted(x.now), 0u);
+  CAF_CHECK_EQUAL(x.table.counted(std::chrono::milliseconds{x.now}), 0u);
   CAF_CHECK(x.commit(5, 1) == knowledge::fresh);
   CAF_CHECK_EQUAL(x.table.remembered(), 1u);
 }

@@ -297,6 +297,23 @@ CAF_TEST(an entry keeps its origin and an empty origin is malformed) {
   CAF_CHECK(record::decode(with_body(body), home, third, found) == record::verdict::malformed);
 }
 
+CAF_TEST(an entry keeps its steady time and a time of 0 or above the maximum is malformed) {
+  auto e = example_entry();
+  entry found;
+  auto decoded_with = [&](duration time) {
+    e.steady_time = time;
+    return record::decode(bytes{encoded([&](auto& out) { record::encode(out, home, e); })}, home, third, found);
+  };
+  CAF_CHECK(decoded_with(steady_time_max + duration{1}) == record::verdict::malformed);
+  CAF_CHECK(decoded_with(duration{-1}) == record::verdict::malformed);
+  for (auto time : {steady_time_max, duration{0x3fff}})
+    CAF_CHECK(decoded_with(time) == record::verdict::good && found == e);
+  auto body = encoded([&](auto& out) { record::encode(out, home, e); });
+  body.resize(body.size() - 8);
+  body.replace(body.rfind("\xff\x7f"), 2, 1, '\0');
+  CAF_CHECK(record::decode(with_body(body), home, third, found) == record::verdict::malformed);
+}
+
 CAF_TEST(records are appended to the output) {
   std::string out = "before";
   record::encode_commit(out, home, log_index{77});

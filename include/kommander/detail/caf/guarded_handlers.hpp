@@ -1,4 +1,4 @@
-/// Handlers of state machines that may throw. The header of each generation makes CAF call them with `call_guarded`.
+/// Handlers of state machines and workers that may throw. The header of each generation makes CAF call them with `call_guarded`.
 #pragma once
 
 #include <exception>
@@ -20,6 +20,9 @@ caf::error exception_answer(const std::exception_ptr& what);
 
 /// Returns the text of the exception if `answer` comes from `exception_answer`.
 std::optional<std::string> thrown_text(const caf::error& answer);
+
+/// True if that exception is a `kommander::refused`.
+bool is_thrown_refusal(const caf::error& answer);
 
 /// Logs an exception of a handler without an answer.
 void log_thrown(const std::exception_ptr& what);

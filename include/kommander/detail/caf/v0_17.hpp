@@ -9,10 +9,10 @@
 
 #include <caf/all.hpp>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/caf/guarded_handlers.hpp"
 #include "kommander/detail/caf/inspect.hpp"
 #include "kommander/detail/caf/messages_v0_17.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander::cafx {
 
@@ -148,6 +148,18 @@ typename Inspector::result_type inspect(Inspector& f, bytes& x) {
     auto n = x.size();
     return f(caf::meta::type_name("bytes"), n);
   }
+}
+
+/// CAF 0.17 does not know `std::optional`.
+template <class Inspector, class Tag>
+typename Inspector::result_type inspect(Inspector& f, std::optional<tagged_number<Tag>>& x) {
+  auto is_set = x.has_value();
+  auto value = x.value_or(tagged_number<Tag>{});
+  auto take = [&] {
+    x = is_set ? std::optional{value} : std::nullopt;
+    return caf::error{};
+  };
+  return cafx::inspect_then(f, take, is_set, value);
 }
 
 } // namespace kommander

@@ -9,10 +9,10 @@
 #include <caf/all.hpp>
 #include <caf/scheduler.hpp>
 
-#include "kommander/bytes.hpp"
 #include "kommander/detail/caf/guarded_handlers.hpp"
 #include "kommander/detail/caf/inspect.hpp"
 #include "kommander/status.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander::cafx {
 

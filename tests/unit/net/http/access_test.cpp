@@ -80,7 +80,8 @@ CAF_TEST(without the right to administrate only the log is open) {
   web_node node{with_token(client_rights::propose_and_read)};
   CAF_REQUIRE(node.is_up());
   httplib::Client client{"127.0.0.1", node.port};
-  CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/propose", {{"payload", "x"}}, bearer(token)).status, 200);
+  CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/propose", {{"payload", "x"}, {"key", "k"}}, bearer(token)).status,
+                  200);
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/split", json::object(), bearer(token)).status, 403);
   CAF_CHECK_EQUAL(get(client, "/v1/settings", bearer(token)).status, 403);
   CAF_CHECK(get(client, "/v1/cluster", bearer(token)).content["administration"] == false);

@@ -118,7 +118,7 @@ CAF_TEST(without a majority a node is not ready and says why) {
   CAF_MESSAGE(seen["findings"].dump(2));
   CAF_CHECK(seen["findings"][0]["text"].get<std::string>().find("n2 and n3") != std::string::npos);
   CAF_CHECK(get_from(0, "/v1/partitions/1").content["events"][0]["text"] == "There is no leader.");
-  auto refused = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"timeout_ms", 300}});
+  auto refused = post_to(0, "/v1/partitions/1/propose", {{"payload", "x"}, {"key", "k"}, {"timeout_ms", 300}});
   CAF_MESSAGE(refused.text);
   CAF_CHECK(refused.status == 503 || refused.status == 504);
 }

@@ -56,19 +56,20 @@ CAF_TEST(the state of the node and the cluster has names instead of numbers) {
 }
 
 CAF_TEST(an entry is proposed and the state machine answers a query) {
-  auto written = post(client, "/v1/partitions/1/propose", {{"type", "greeting"}, {"payload", "grüße"}});
+  auto written =
+    post(client, "/v1/partitions/1/propose", {{"key", "greeting"}, {"type", "greeting"}, {"payload", "grüße"}});
   CAF_MESSAGE(written.text);
   CAF_CHECK_EQUAL(written.status, 200);
   CAF_CHECK(written.content["outcome"] == "applied");
   CAF_CHECK(post(client, "/v1/partitions/1/query", {{"payload", "greeting"}}).content["answer"] == "grüße");
-  written = post(client, "/v1/partitions/1/propose", {{"type", "raw"}, {"payload_base64", "/wD+"}});
+  written = post(client, "/v1/partitions/1/propose", {{"key", "raw"}, {"type", "raw"}, {"payload_base64", "/wD+"}});
   CAF_CHECK_EQUAL(written.status, 200);
   auto raw = post(client, "/v1/partitions/1/query", {{"payload_base64", "cmF3"}, {"policy", "local"}}).content;
   CAF_CHECK(raw["answer_base64"] == "/wD+");
 }
 
 CAF_TEST(a manual proposal is committed or rolled back) {
-  json body{{"type", "manual"}, {"payload", "kept"}, {"auto_commit", false}};
+  json body{{"key", "manual"}, {"type", "manual"}, {"payload", "kept"}, {"auto_commit", false}};
   auto kept = post(client, "/v1/partitions/1/propose", body).content["ticket"];
   body["payload"] = "dropped";
   auto dropped = post(client, "/v1/partitions/1/propose", body).content["ticket"];
@@ -79,9 +80,65 @@ CAF_TEST(a manual proposal is committed or rolled back) {
 }
 
 CAF_TEST(a repeated proposal with a number is applied once) {
-  json body{{"type", "a"}, {"payload", "x"}, {"client", 7}, {"sequence", 1}};
+  json body{{"key", "a"}, {"type", "a"}, {"payload", "x"}, {"client", 7}, {"sequence", 1}};
   auto first = post(client, "/v1/partitions/1/propose", body).content;
   CAF_CHECK(post(client, "/v1/partitions/1/propose", body).content["index"] == first["index"]);
+}
+
+CAF_TEST(a proposal by key gets the answer of the state machine and a refusal is never a success) {
+  auto write = [&](json body) {
+    body.update({{"key", "k"}, {"type", "k"}});
+    auto answer = post(client, "/v1/propose", body);
+    CAF_MESSAGE(answer.text);
+    return answer;
+  };
+  CAF_CHECK(write({{"payload_base64", "/wD+"}}).content["answer"] == "");
+  CAF_CHECK(write({{"payload", "one"}}).content["answer_base64"] == "/wD+");
+  auto refused = write({{"payload", "forbidden"}});
+  CAF_CHECK(refused.status == 422 && refused.type == "application/problem+json");
+  CAF_CHECK(refused.content["outcome"] == "refused" && refused.content["reason"] == "the word is forbidden");
+  auto several = write({{"payloads", json::array({"two", "forbidden"})}});
+  CAF_CHECK(several.status == 422 && several.content["index"] > refused.content["index"]);
+  CAF_CHECK(several.content["results"] == json::parse(R"([{"refused": false, "answer": "one"},
+                                                          {"refused": true, "reason": "the word is forbidden"}])"));
+  auto ticket = write({{"payload", std::string(result_bytes_max + 1, 'w')}, {"auto_commit", false}}).content["ticket"];
+  auto committed = post(client, "/v1/commit", {{"key", "k"}, {"ticket", ticket}});
+  CAF_CHECK(committed.content["answer"] == "two");
+  auto lost = write({{"payload", "three"}});
+  CAF_CHECK(lost.status == 410 && lost.content["code"] == "result_lost");
+  auto found = post(client, "/v1/query", {{"key", "k"}, {"payload", "k"}});
+  CAF_CHECK(parse_timestamp(found.content.value("time", "")).value_or(hlc_timestamp{}).milliseconds() > 0);
+  CAF_CHECK(found.content["answer"] == "three");
+}
+
+CAF_TEST(a request without a clear destination is refused with the remedy) {
+  auto refusal_at = [&](const std::string& path, const json& body) {
+    auto answer = post(client, path, body);
+    return answer.status == 400 ? answer.content["reason"].get<std::string>() : answer.text;
+  };
+  json plain{{"payload", "x"}};
+  json keyed{{"payload", "x"}, {"key", "k"}};
+  CAF_CHECK(refusal_at("/v1/propose", plain).starts_with("the request names neither a key nor a partition"));
+  CAF_CHECK(refusal_at("/v1/query", plain).starts_with("the request names neither a key nor a partition"));
+  CAF_CHECK(refusal_at("/v1/partitions/1/propose", plain).starts_with("the proposal has no key"));
+  CAF_CHECK(refusal_at("/v1/partitions/0/propose", keyed).starts_with("the request names a key and partition 0"));
+}
+
+CAF_TEST(a request names its term and a proposal its earliest time) {
+  auto term = call(node.node, get_leader{partition_id{1}})->term.value();
+  json body{{"key", "k"}, {"payload", "x"}, {"expected_term", term + 1}};
+  for (const auto* path : {"/v1/partitions/1/propose", "/v1/partitions/1/query"}) {
+    auto refused = post(client, path, body);
+    CAF_CHECK(refused.status == 409 && refused.content["code"] == "term_changed");
+  }
+  body["expected_term"] = term;
+  auto ticket_of = [&] {
+    return parse_timestamp(post(client, "/v1/partitions/1/propose", body).content.value("ticket", "")).value();
+  };
+  auto ahead = ticket_of();
+  ahead.time += std::uint64_t{900} << 22; // 900 ms
+  body["not_before"] = to_string(ahead);
+  CAF_CHECK(ticket_of() > ahead);
 }
 
 CAF_TEST(partitions are created split merged and removed) {

@@ -144,17 +144,18 @@ CAF_TEST(wrong paths methods and sizes have their status) {
 CAF_TEST(wrong bodies name the field and the rule) {
   CAF_CHECK_EQUAL(propose_status("{"), 400);
   CAF_CHECK_EQUAL(propose_status("[]"), 400);
-  CAF_CHECK_EQUAL(propose_status("{}"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payloat":"x"})"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":7})"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","payload_base64":"eA=="})"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload_base64":"x"})"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","timeout_ms":-5})"), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","client":1.5})"), 400);
-  CAF_CHECK_EQUAL(propose_status("{\"payload\":\"\xff\"}"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k","payload":"x","payloat":"x"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k","payload":7})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k","payload":"x","payload_base64":"eA=="})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k","payload_base64":"x"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","key":"k","timeout_ms":-5})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","key":"k","client":1.5})"), 400);
+  CAF_CHECK_EQUAL(propose_status("{\"key\":\"k\",\"payload\":\"\xff\"}"), 400);
   CAF_CHECK_EQUAL(propose_status("{\"payload\":" + std::string(20'000, '[')), 400);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":")" + std::string(1001, 'x') + R"("})"), 413);
-  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x"})"), 200);
+  CAF_CHECK_EQUAL(propose_status(R"({"key":"k","payload":")" + std::string(1001, 'x') + R"("})"), 413);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","key":"k","not_before":"soon"})"), 400);
+  CAF_CHECK_EQUAL(propose_status(R"({"payload":"x","key":"k"})"), 200);
 }
 
 CAF_TEST(silent visitors do not keep others out) {
@@ -182,7 +183,7 @@ CAF_TEST(random requests do not end the node) {
   };
   const std::vector<std::string> inputs{
     with("POST /v1/partitions/1/propose",
-         R"({"type":"a","payloads":["x","y"],"client":3,"sequence":1,"timeout_ms":50})"),
+         R"({"type":"a","key":"a","payloads":["x","y"],"client":3,"sequence":1,"timeout_ms":50})"),
     with("POST /v1/partitions/1/query", R"({"payload_base64":"cmF3","policy":"local","timeout_ms":50})"),
     with("POST /v1/partitions/1/transfer", R"({"target":"n1"})"),
     with("POST /v1/operations/5/cancel", R"({"timeout_ms":50})"),

@@ -48,7 +48,7 @@ void overfill(const std::string& path, std::size_t count, const std::string& ref
   CAF_CHECK(refused.text.find(refusal) != std::string::npos);
   streams.pop_back();
   CAF_CHECK(test::eventually([&] { // a stream of the log notices a closed connection with its next entries
-    return call(node.node, propose{partition_id{1}, "t", bytes{"x"}}).ok() && opens();
+    return call(node.node, propose{.type = "t", .payloads = "x", .key = "t"}).ok() && opens();
   }));
 }
 
@@ -93,7 +93,10 @@ CAF_TEST(too many values and too long a timeout are refused with the maximum) {
   web_node node;
   CAF_REQUIRE(node.is_up());
   httplib::Client client{"127.0.0.1", node.port};
-  auto send = [&](const json& body) { return post(client, "/v1/partitions/1/propose", body); };
+  auto send = [&](json body) {
+    body["key"] = "k";
+    return post(client, "/v1/partitions/1/propose", body);
+  };
   auto many = send({{"payloads", std::vector<std::string>(10'001, "x")}});
   CAF_CHECK(many.status == 400 && many.text.find("at most 10000 values") != std::string::npos);
   auto patient = send({{"payload", "x"}, {"timeout_ms", 60'001}});

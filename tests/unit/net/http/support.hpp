@@ -27,10 +27,12 @@ using json = nlohmann::json;
 
 inline constexpr const char* token = "0123456789abcdef-token";
 
-/// Remembers the last payload of each type, and answers questions for it.
+/// Remembers the last payload of each type, and answers questions for it. An entry gets the payload before it.
 struct last_words : keyed_map {
-  void apply(const entry& next) override {
-    values[next.type] = next.payload.view();
+  bytes apply(const entry& next) override {
+    if (next.payload.view() == "forbidden")
+      throw refused{"the word is forbidden"};
+    return bytes{std::exchange(values[next.type], std::string{next.payload.view()})};
   }
 
   bytes query(const bytes& question) override {

@@ -1,0 +1,162 @@
+// The actor behind `follow_log`. It lives as long as it has an open read, a pause, or a message at its listener.
+#include "actors/client/feed_core.hpp"
+#include "actors/common/times.hpp"
+#include "kommander/call.hpp"
+#include "kommander/client.hpp"
+
+namespace kommander {
+
+namespace {
+
+/// Timer message to itself: a pause has ended.
+struct feed_alarm {};
+
+} // namespace
+
+} // namespace kommander
+
+KOMMANDER_LOCAL_MESSAGE(20'745, kommander::feed_alarm)
+
+namespace kommander {
+
+namespace {
+
+using feed_base = cafx::extended<log_feed, void(feed_alarm)>;
+
+/// Time after which a replica counts as silent.
+constexpr std::chrono::milliseconds feed_read_limit = applied_wait + std::chrono::seconds{3};
+
+class feed_impl final : public feed_base::base {
+public:
+  feed_impl(caf::actor_config& config, caf::weak_actor_ptr source, entry_listener listener, feed_core core)
+    : feed_base::base{config},
+      source_{std::move(source)},
+      listener_{std::move(listener)},
+      core_{std::move(core)} {}
+
+  const char* name() const override {
+    return "kommander.feed";
+  }
+
+  behavior_type make_behavior() override {
+    cafx::use_library_handlers(this);
+    set_down_handler([this](const caf::down_msg& down) { down.source == listener_.address() ? end() : lose_source(); });
+    monitor(listener_);
+    if (auto source = caf::actor_cast<caf::strong_actor_ptr>(source_))
+      monitor(source);
+    send(this, feed_alarm{});
+    return {
+      [this](const stop_following&) { end(); },
+      [this](const feed_alarm&) {
+        alarm_at_.reset();
+        go_on();
+      },
+    };
+  }
+
+  void on_exit() override {
+    listener_ = entry_listener{};
+  }
+
+private:
+  void go_on() {
+    auto source = caf::actor_cast<caf::strong_actor_ptr>(source_);
+    if (!source)
+      return lose_source();
+    if (auto batch = listener_works_ ? std::nullopt : core_.take_batch())
+      deliver(std::move(*batch));
+    if (core_.end())
+      return end(core_.end());
+    for (const auto& read : core_.take_reads(now()))
+      ask_replica(source, read);
+    if (auto next = core_.next_read(); next && (!alarm_at_ || *next < *alarm_at_)) {
+      alarm_at_ = next;
+      delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(std::max(*next - now(), duration{1})),
+                   feed_alarm{});
+    }
+  }
+
+  void ask_replica(const caf::strong_actor_ptr& source, const feed_read& read) {
+    auto answered = [this, read](cafx::message_content* answer, const caf::error& why) {
+      auto page = answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt;
+      if (auto failed = page ? failure{} : failure_of(why); !page)
+        page = applied_page{failed.code, {}, std::move(failed.message)};
+      core_.answered(read, std::move(*page), now());
+      go_on();
+    };
+    detail::send_request(*this, source, caf::make_message(read.what), answered, feed_read_limit);
+  }
+
+  void deliver(feed_batch batch) {
+    listener_works_ = true;
+    request(listener_, caf::infinite,
+            followed_entries{batch.partition, std::move(batch.entries), std::move(batch.position)})
+      .then(
+        [this](const entries_seen&) {
+          listener_works_ = false;
+          go_on();
+        },
+        [this](const caf::error& why) {
+          end(failure{status::errored, "the listener has answered with an error: " + cafx::describe(system(), why)});
+        });
+  }
+
+  void lose_source() {
+    end(failure{status::stopping, "the node or client of the feed has ended, or its connection is closed; follow "
+                                  "again from the last position"});
+  }
+
+  void end(const std::optional<failure>& why = {}) {
+    if (auto listener = std::exchange(listener_, {}); listener && why)
+      send(listener, follow_ended{why->code, why->message});
+    quit();
+  }
+
+  time_point now() {
+    return local_time(clock().now());
+  }
+
+  caf::weak_actor_ptr source_; ///< Weak, because a node or a client ends with its last handle.
+  entry_listener listener_;
+  feed_core core_;
+  std::optional<time_point> alarm_at_;
+  bool listener_works_ = false;
+};
+
+result<std::vector<log_cursor>> first_cursors(const follow_options& from) {
+  auto is_whole = from.keys == hash_range{};
+  if (!from.position.empty()) {
+    if (from.partition || from.first || from.key || !is_whole)
+      return invalid_argument("a position includes its partitions and keys: set nothing else beside it");
+    if (auto found = decode_position(from.position))
+      return std::move(*found);
+    return invalid_argument("the position cannot be read: pass followed_entries::position unchanged");
+  }
+  if (from.key && !is_whole)
+    return invalid_argument("key and keys are both set: set one of them");
+  auto keys = from.key ? hash_range{from.key.hash(), from.key.hash()} : from.keys;
+  if (!keys.is_valid())
+    return invalid_argument("keys is " + to_string(keys) + ", but must ascend and end at "
+                            + std::to_string(key_hash_max) + " at most");
+  if (from.first && !from.partition)
+    return invalid_argument("first is " + to_string(from.first) + ", but an index belongs to one log: set partition");
+  return std::vector{log_cursor{from.partition ? cursor_stage::starting : cursor_stage::seeking,
+                                from.partition.value_or(partition_id{}), from.first, keys, keys == hash_range{}}};
+}
+
+} // namespace
+
+result<log_feed> follow_log(const feed_source& source, const follow_options& from, entry_listener listener) {
+  if (!source || !listener)
+    return invalid_argument("the source and the listener of a feed must not be null");
+  if (from.timeout.count() <= 0)
+    return invalid_argument("timeout is " + std::to_string(from.timeout.count()) + " ms, but must be at least 1 ms");
+  auto cursors = first_cursors(from);
+  if (!cursors)
+    return cursors.error();
+  auto target = caf::actor_cast<caf::strong_actor_ptr>(source);
+  return log_feed{target->home_system->spawn<feed_impl>(caf::weak_actor_ptr{target.get()}, std::move(listener),
+                                                        feed_core{*cursors, std::min(from.timeout, wait_time_max)})};
+}
+
+} // namespace kommander

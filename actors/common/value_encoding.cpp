@@ -1,0 +1,120 @@
+#include "kommander/detail/value_encoding.hpp"
+
+#include <stdexcept>
+
+#include "kommander/detail/encoding.hpp"
+
+namespace kommander::detail {
+
+// -- value_writer ---------------------------------------------------------------------------------------------------
+
+void value_writer::put_unsigned(std::uint64_t value) {
+  byte_writer{out_}.put_varint(value);
+}
+
+void value_writer::put_signed(std::int64_t value) {
+  auto doubled = static_cast<std::uint64_t>(value) << 1;
+  put_unsigned(value < 0 ? ~doubled : doubled);
+}
+
+void value_writer::put_fixed(std::uint64_t value) {
+  byte_writer{out_}.put_fixed64(value);
+}
+
+void value_writer::put_text(std::string_view value) {
+  byte_writer{out_}.put_bytes(value);
+}
+
+void value_writer::begin_struct(const char* type, std::size_t fields) {
+  if (++depth_ > depth_max)
+    throw std::length_error{"cannot encode " + std::string{type} + ": the value has more than "
+                            + std::to_string(depth_max) + " structs within each other; store its parts in a list"};
+  put_unsigned(fields);
+}
+
+// -- value_reader ---------------------------------------------------------------------------------------------------
+
+std::uint64_t value_reader::get_unsigned(std::uint64_t max) {
+  auto in = byte_reader::borrowing(rest_);
+  auto value = in.get_varint();
+  if (!in.ok())
+    fail(rest_.empty() ? "the data end too early" : "a number is malformed");
+  else if (value > max)
+    fail("the number " + std::to_string(value) + " is above " + std::to_string(max));
+  else
+    rest_.remove_prefix(rest_.size() - in.remaining());
+  return ok() ? value : 0;
+}
+
+std::int64_t value_reader::get_signed(std::int64_t min, std::int64_t max) {
+  auto folded = get_unsigned();
+  auto value = static_cast<std::int64_t>((folded & 1) != 0 ? ~(folded >> 1) : folded >> 1);
+  if (value < min || value > max)
+    fail("the number " + std::to_string(value) + " is not within " + std::to_string(min) + " and "
+         + std::to_string(max));
+  return ok() ? value : 0;
+}
+
+std::uint64_t value_reader::get_fixed() {
+  auto in = byte_reader::borrowing(rest_);
+  auto value = in.get_fixed64();
+  if (in.ok())
+    rest_.remove_prefix(sizeof value);
+  else
+    fail("the data end too early");
+  return value;
+}
+
+std::size_t value_reader::get_count() {
+  auto count = get_unsigned();
+  if (count > rest_.size())
+    fail("the count is " + std::to_string(count) + ", but only " + std::to_string(rest_.size()) + " bytes follow");
+  return ok() ? static_cast<std::size_t>(count) : 0;
+}
+
+std::string_view value_reader::get_text() {
+  auto size = get_count();
+  auto text = rest_.substr(0, size);
+  rest_.remove_prefix(size);
+  return text;
+}
+
+std::size_t value_reader::begin_struct(const char* type) {
+  at = {type, nullptr, at.depth + 1};
+  if (at.depth > depth_max)
+    fail("more than " + std::to_string(depth_max) + " structs are within each other");
+  return get_count();
+}
+
+void value_reader::expect_known(const char* what, std::uint64_t found, std::size_t known) {
+  if (found <= known)
+    return;
+  if (rest_.empty())
+    return fail("the data end too early");
+  fail(status::unknown_fields,
+       "the data have " + std::string{what} + " " + std::to_string(found) + ", but this release knows only "
+         + std::to_string(known),
+       "a newer release of the application has written them, so upgrade this one");
+}
+
+std::optional<failure> value_reader::finish() {
+  if (!rest_.empty())
+    fail(std::to_string(rest_.size()) + " bytes follow its end");
+  return std::move(error_);
+}
+
+void value_reader::fail(const std::string& what) {
+  fail(status::invalid_argument, what, "the data are damaged, or of another type");
+}
+
+void value_reader::fail(status code, const std::string& what, const char* meaning) {
+  if (error_)
+    return;
+  auto name =
+    std::string{at.type != nullptr ? at.type : "the value"} + (at.field != nullptr ? "." + std::string{at.field} : "");
+  error_ = {code, "cannot decode " + name + " at byte " + std::to_string(size_ - rest_.size()) + ": " + what + "; "
+                    + meaning};
+  rest_ = {};
+}
+
+} // namespace kommander::detail

@@ -1,0 +1,146 @@
+#include "actors/partition/feed_service.hpp"
+
+#include <algorithm>
+
+namespace kommander {
+
+namespace {
+
+/// Marks reads of the log for feeds. No node has this id.
+constexpr node_id feed_reader{~std::uint64_t{1}};
+
+/// Minimum time between two alarms, because each one looks at all reads.
+constexpr duration feed_alarm_min = std::chrono::milliseconds{100};
+
+} // namespace
+
+feed_view feed_service::view() const {
+  const auto& core = replica_.core();
+  return {replica_.id, machine_.delivery, core.log().first(),
+          std::min(machine_.delivery.handled(), core.durable_index())};
+}
+
+void feed_service::handle(const read_applied& request, responder<applied_page> to) {
+  if (auto stopped = replica_.refuse_stopped())
+    return replica_.refuse(to, std::move(*stopped));
+  if (!request.from.next && (machine_.halted() || !replica_.core().is_ready())) // only the leader knows the present
+    return replica_.refuse(to, {status::node_is_not_leader, replica_.name() + " has no leader that is ready"});
+  if (open_.size() >= reads_max)
+    return replica_.refuse(to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
+                                                               + " waiting feeds on this node, the maximum"});
+  open_read open{page_reader{request}, std::move(to), replica_.now() + applied_wait};
+  if (advance(open))
+    return;
+  auto wants_entries = static_cast<bool>(open.reader.wanted(view()));
+  open_.push_back(std::move(open));
+  if (wants_entries)
+    read_log();
+  set_alarm();
+}
+
+/// True if the read has its answer.
+bool feed_service::advance(open_read& open, std::span<const entry> entries) const {
+  auto now = view();
+  auto page = open.reader.look(now);
+  if (!page)
+    page = open.reader.take(entries, now);
+  if (!page && !open.reader.asked().waits && (open.reader.has_advanced() || !open.reader.wanted(now)))
+    page = without_entries(open.reader);
+  if (page)
+    answer(open, std::move(*page));
+  return page.has_value();
+}
+
+void feed_service::answer(const open_read& open, applied_page page) const {
+  page.leader = replica_.known_leader();
+  open.to(std::move(page));
+}
+
+/// Only a working replica may say that there is no further entry.
+applied_page feed_service::without_entries(const page_reader& reader) const {
+  if (reader.has_advanced())
+    return reader.progress();
+  if (machine_.halted())
+    return {status::errored, {}, machine_.halted()->reason};
+  if (machine_.hangs())
+    return {status::errored, {}, machine_.name() + " does not answer"};
+  if (!replica_.known_leader())
+    return {status::node_is_not_leader, {}, replica_.name() + " has no known leader"};
+  if (reader.is_at_end(view()))
+    return reader.progress();
+  const auto& from = reader.asked().from;
+  auto place = from.stage == cursor_stage::arriving ? "the keys of operation " + to_string(from.operation)
+                                                    : "entry " + to_string(from.next);
+  return {status::proposal_timeout,
+          {},
+          replica_.name() + " has applied the entries up to " + to_string(view().last) + ", and has not served "
+            + place};
+}
+
+void feed_service::serve() {
+  if (open_.empty())
+    return;
+  const auto& fence = machine_.state().owner().fence();
+  auto fenced_by = fence ? fence->operation : operation_id{};
+  if (view().last == served_ && fenced_by == fenced_by_)
+    return;
+  served_ = view().last;
+  fenced_by_ = fenced_by;
+  open_.remove_if([this](open_read& open) { return advance(open); });
+  read_log();
+}
+
+void feed_service::read_log() {
+  if (reads_log_)
+    return;
+  auto now = view();
+  auto next = std::ranges::find_if(open_, [&](const open_read& open) { return !!open.reader.wanted(now); });
+  if (next == open_.end())
+    return;
+  reads_log_ = true;
+  caf::anon_send(reader_, wal_read{replica_.id, feed_reader, next->reader.wanted(now), now.last, feed_page_bytes,
+                                   caf::actor_cast<wal_read_client>(&replica_.actor)});
+  open_.splice(open_.end(), open_, next); // a long search for rare keys does not starve the others
+}
+
+bool feed_service::take_read(const wal_read_done& found) {
+  if (found.peer != feed_reader)
+    return false;
+  reads_log_ = false;
+  open_.remove_if([&](open_read& open) {
+    if (advance(open, found.entries))
+      return true;
+    auto has_failed = found.entries.empty() && open.reader.wanted(view()) == found.first;
+    if (has_failed)
+      answer(open, {status::storage_failed, {}, found.failure});
+    return has_failed;
+  });
+  read_log();
+  return true;
+}
+
+void feed_service::set_alarm() {
+  if (alarm_is_set_ || open_.empty())
+    return;
+  alarm_is_set_ = true;
+  auto first = std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  remind_(std::max<duration>(first - replica_.now(), feed_alarm_min));
+}
+
+void feed_service::on_alarm() {
+  alarm_is_set_ = false;
+  open_.remove_if([this, now = replica_.now()](const open_read& open) {
+    if (open.deadline <= now)
+      answer(open, without_entries(open.reader));
+    return open.deadline <= now;
+  });
+  set_alarm();
+}
+
+void feed_service::fail_all(status code, const std::string& reason) {
+  auto why = replica_.failure().empty() ? replica_.name() + " has ended on this node" : reason;
+  for (const auto& open : std::exchange(open_, {})) // the source of a merge never tells its progress again
+    open.to(open.reader.has_advanced() ? open.reader.progress() : applied_page{code, {}, why});
+}
+
+} // namespace kommander

@@ -1,0 +1,65 @@
+/// Open reads of feeds. A read waits until the state machine has applied an entry of its keys. It never wakes the partition,
+/// and all reads at the same place share one read of the log.
+#pragma once
+
+#include <functional>
+#include <list>
+
+#include "actors/partition/machine_driver.hpp"
+#include "actors/partition/page_reader.hpp"
+
+namespace kommander {
+
+class feed_service {
+public:
+  /// Maximum number of open reads.
+  static constexpr std::size_t reads_max = 4096;
+
+  /// `remind` calls `on_alarm` after a time.
+  feed_service(local_replica& replica, const machine_driver& machine, const wal_reader& reader,
+               std::function<void(duration)> remind)
+    : replica_{replica},
+      machine_{machine},
+      reader_{reader},
+      remind_{std::move(remind)} {}
+
+  void handle(const read_applied& request, responder<applied_page> to);
+
+  /// Continues the reads, if the replica has handled further entries.
+  void serve();
+
+  /// True if the entries were read for feeds.
+  bool take_read(const wal_read_done& found);
+
+  /// Answers the reads that have waited for `applied_wait`.
+  void on_alarm();
+
+  /// Answers all reads of a partition that ends.
+  void fail_all(status code, const std::string& reason);
+
+private:
+  struct open_read {
+    page_reader reader;
+    responder<applied_page> to;
+    time_point deadline;
+  };
+
+  [[nodiscard]] feed_view view() const;
+  [[nodiscard]] applied_page without_entries(const page_reader& reader) const;
+  bool advance(open_read& open, std::span<const entry> entries = {}) const;
+  void answer(const open_read& open, applied_page page) const;
+  void read_log();
+  void set_alarm();
+
+  local_replica& replica_;
+  const machine_driver& machine_;
+  const wal_reader& reader_;
+  std::function<void(duration)> remind_;
+  std::list<open_read> open_; ///< In the order in which they get a read of the log.
+  log_index served_;          ///< Last handled entry at the last `serve`.
+  operation_id fenced_by_;    ///< Fence at that time. 0: none.
+  bool reads_log_ = false;
+  bool alarm_is_set_ = false;
+};
+
+} // namespace kommander

@@ -1,0 +1,193 @@
+#include "actors/partition/page_reader.hpp"
+
+#include <algorithm>
+
+namespace kommander {
+
+namespace {
+
+applied_page lost_page(const std::string& why) {
+  return {status::snapshot_required, {}, why + "; follow from now on, and read the state again with a query"};
+}
+
+std::string entry_name(log_index index, partition_id partition) {
+  return "entry " + to_string(index) + " of partition " + to_string(partition);
+}
+
+hash_range owned_at(log_index index, const replicated_state& state) {
+  const auto* later = state.moves().from(index);
+  return later != nullptr ? later->owned_before : state.owner().owns();
+}
+
+hash_range common_keys(hash_range x, hash_range y) {
+  return {std::max(x.first, y.first), std::min(x.last, y.last)};
+}
+
+/// Returns the entry that the state machine gets for a command or a decision. Unset: the decision lacks it.
+std::optional<entry> delivered_for(const entry& logged) {
+  if (logged.kind == entry_kind::command)
+    return logged;
+  auto decision = decode_decision(logged.payload);
+  if (!decision || !decision->has_content)
+    return std::nullopt;
+  return entry{logged.index,      logged.term,      decision->ticket,   entry_kind::command, decision->type,
+               decision->payload, decision->origin, decision->key_hash, logged.steady_time};
+}
+
+} // namespace
+
+std::optional<applied_page> page_reader::look(const feed_view& view) {
+  if (!at_.keys.is_valid() || at_.stage > cursor_stage::arriving || (at_.stage >= cursor_stage::reading && !at_.next))
+    return applied_page{status::invalid_argument, {}, "the position is invalid; use one that a feed has given"};
+  if (at_.stage == cursor_stage::arriving)
+    return arrive(view);
+  if (at_.stage != cursor_stage::reading)
+    return start(view);
+  const auto& state = view.delivery.state();
+  if (at_.next > state.last_change()) { // the later entries concern no feed, and may be compacted
+    at_.next = std::max(at_.next, std::min(view.last + 1, asked_.until));
+    if (const auto& fence = state.owner().fence(); fence && fence->all)
+      at_.operation = std::max(at_.operation, fence->operation);
+    auto is_news = at_.operation != asked_.from.operation || at_.next >= asked_.until;
+    return is_news ? std::optional{progress()} : std::nullopt;
+  }
+  auto first = std::max({view.first, view.delivery.record().forgotten() + 1, state.moves().forgotten() + 1});
+  if (at_.next < first)
+    return lost_page(entry_name(at_.next, view.id) + " is compacted away, and a feed can begin at " + to_string(first)
+                     + ". Keep entries with `retain`");
+  return at_.next >= asked_.until ? std::optional{progress()} : std::nullopt;
+}
+
+/// Narrows the keys to those that the partition owns at the first entry.
+std::optional<applied_page> page_reader::start(const feed_view& view) {
+  const auto& state = view.delivery.state();
+  auto next = at_.next ? at_.next : view.delivery.handled() + 1;
+  if (next - 1 > view.delivery.handled())
+    return std::nullopt;
+  if (next <= state.moves().forgotten())
+    return lost_page("the keys of " + entry_name(next, view.id) + " are no longer known");
+  auto found = at_;
+  found.stage = cursor_stage::reading;
+  found.next = next;
+  found.routed = state.owner().is_routed();
+  auto owned = found.routed ? owned_at(next, state) : at_.keys;
+  auto seeks = at_.stage == cursor_stage::seeking;
+  if (seeks ? !owned.contains(at_.keys.first) : !owned.overlaps(at_.keys))
+    return applied_page{seeks ? status::partition_moved : status::invalid_argument,
+                        {},
+                        "at " + entry_name(next, view.id) + ", it owns the key hashes " + to_string(owned) + ", not "
+                          + to_string(at_.keys)};
+  found.keys = common_keys(owned, at_.keys);
+  applied_page page{status::success, {}, {}, {found}};
+  if (seeks && found.keys.last < at_.keys.last)
+    page.next.emplace_back(at_).keys.first = found.keys.last + 1;
+  return page;
+}
+
+std::optional<applied_page> page_reader::arrive(const feed_view& view) {
+  const auto& state = view.delivery.state();
+  const auto* move = state.moves().find(at_.operation);
+  if (move == nullptr && state.owner().has_ended(at_.operation))
+    return lost_page("partition " + to_string(view.id) + " no longer knows where the keys of operation "
+                     + to_string(at_.operation) + " have arrived");
+  if (move == nullptr || move->index > view.delivery.handled())
+    return std::nullopt;
+  if (at_.next != after_all && (!move->source_end || at_.next <= move->source_end))
+    return lost_page("the merge into partition " + to_string(view.id) + " has deleted the log of partition "
+                     + to_string(at_.source) + " before the feed has read it from entry " + to_string(at_.next));
+  at_.stage = cursor_stage::reading;
+  at_.next = move->index + 1;
+  at_.operation = {};
+  at_.source = {};
+  return progress();
+}
+
+bool page_reader::selects(const entry& next, const replicated_state& state) const {
+  if (next.key_hash != any_key)
+    return at_.keys.contains(next.key_hash);
+  return at_.keyless && (!at_.routed || at_.keys.contains(owned_at(next.index, state).first));
+}
+
+/// Returns the cursors after a split.
+std::vector<log_cursor> page_reader::divide(const moving_state& leaving) const {
+  auto moved = at_;
+  moved.stage = cursor_stage::arriving;
+  moved.partition = leaving.target;
+  moved.next = after_all;
+  moved.routed = leaving.routed;
+  moved.operation = leaving.operation;
+  moved.source = leaving.source;
+  if (!leaving.routed)
+    return {at_, moved};
+  moved.keys = common_keys(at_.keys, leaving.range);
+  std::vector<log_cursor> all{moved};
+  if (at_.keys.first < moved.keys.first)
+    all.emplace_back(at_).keys.last = moved.keys.first - 1;
+  if (at_.keys.last > moved.keys.last)
+    all.emplace_back(at_).keys.first = moved.keys.last + 1;
+  return all;
+}
+
+std::optional<applied_page> page_reader::take(std::span<const entry> entries, const feed_view& view) {
+  if (!wanted(view) || entries.empty() || at_.next < entries.front().index || at_.next > entries.back().index)
+    return std::nullopt;
+  const auto& state = view.delivery.state();
+  std::string content;
+  applied_page page{status::success};
+  for (const auto& logged : entries.subspan(distance(entries.front().index, at_.next))) {
+    if (logged.index >= std::min(asked_.until, view.last + 1)
+        || (!content.empty() && content.size() + logged.weight() > asked_.bytes_max))
+      break;
+    auto may_deliver = logged.kind == entry_kind::command || logged.kind == entry_kind::decision;
+    auto fate = may_deliver ? view.delivery.record().fate_of(logged.index) : entry_fate::passed;
+    auto next = fate != entry_fate::passed ? delivered_for(logged) : std::nullopt;
+    if (fate != entry_fate::passed && (!next || selects(*next, state))) {
+      if (next && fate == entry_fate::applied)
+        byte_writer{content}.put(*next);
+      else if (content.empty())
+        return lost_page("the result of " + entry_name(logged.index, view.id)
+                         + " is unknown, because the state machine has restarted without durable_state::results");
+      else
+        break;
+    }
+    at_.next = logged.index + 1;
+    const auto* move = logged.kind == entry_kind::control ? state.moves().from(logged.index) : nullptr;
+    if (move == nullptr || move->index != logged.index)
+      continue;
+    if (move->what.source == view.id && (!move->what.routed || move->what.range.overlaps(at_.keys)))
+      page.next = divide(move->what);
+    else if (!at_.routed && move->what.all)
+      page.merged = move->what.source;
+    if (!page.next.empty() || page.merged)
+      break;
+  }
+  if (page.next.empty() && content.empty() && !page.merged)
+    return look(view);
+  if (page.next.empty())
+    page.next = {at_};
+  page.entries = bytes{std::move(content)};
+  return page;
+}
+
+applied_page page_after_removal(const log_cursor& cursor, const partition_map& map) {
+  auto name = "partition " + to_string(cursor.partition);
+  auto has_removed = [&](const operation_info& each) {
+    return each.source == cursor.partition
+           && (each.kind == operation_kind::merge || each.kind == operation_kind::remove)
+           && (each.phase == operation_phase::committed || each.phase == operation_phase::done);
+  };
+  auto found = std::ranges::find_if(map.operations, has_removed);
+  if (found != map.operations.end() && found->kind == operation_kind::remove)
+    return {status::unknown_partition, {}, name + " was removed with its log"};
+  if (found == map.operations.end() || cursor.stage != cursor_stage::reading)
+    return lost_page(name + " was removed or merged, which has deleted its log before the feed has read it");
+  auto moved = cursor;
+  moved.stage = cursor_stage::arriving;
+  moved.partition = found->target;
+  moved.next = cursor.operation == found->id ? after_all : cursor.next;
+  moved.operation = found->id;
+  moved.source = cursor.partition;
+  return {status::success, {}, {}, {moved}};
+}
+
+} // namespace kommander

@@ -1,0 +1,320 @@
+/// Templates and macros behind kommander/encoding.hpp. include/reference/encoding.md defines the bytes, which never change.
+#pragma once
+
+#include <bit>
+#include <chrono>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "kommander/status.hpp"
+#include "kommander/types.hpp"
+
+// KOMMANDER_EACH(f, a, b) is f(a), f(b). Each scan of the preprocessor takes one argument.
+#define KOMMANDER_EACH(macro, ...) KOMMANDER_SCAN_64(KOMMANDER_EACH_NEXT(macro, __VA_ARGS__))
+#define KOMMANDER_EACH_NEXT(macro, first, ...)                                                                         \
+  macro(first) __VA_OPT__(, KOMMANDER_EACH_LATER KOMMANDER_CALL(macro, __VA_ARGS__))
+#define KOMMANDER_EACH_LATER() KOMMANDER_EACH_NEXT
+#define KOMMANDER_CALL ()
+#define KOMMANDER_SCAN_64(...) KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(KOMMANDER_SCAN_16(__VA_ARGS__))))
+#define KOMMANDER_SCAN_16(...) KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(KOMMANDER_SCAN_4(__VA_ARGS__))))
+#define KOMMANDER_SCAN_4(...) KOMMANDER_SCAN(KOMMANDER_SCAN(KOMMANDER_SCAN(KOMMANDER_SCAN(__VA_ARGS__))))
+#define KOMMANDER_SCAN(...) __VA_ARGS__
+#define KOMMANDER_BIND_FIELD(name) kommander_member_##name
+#define KOMMANDER_VISIT_FIELD(name) static_cast<void>(kommander_visit(#name, kommander_self.name))
+
+namespace kommander::detail {
+
+inline constexpr std::size_t depth_max = 64;
+
+// -- types with an encoding -----------------------------------------------------------------------------------------
+
+/// Leads the look-up to the functions of `KOMMANDER_FIELDS`, in the namespace of `T`.
+template <class T>
+struct fields_of {};
+
+template <class T>
+concept has_fields = requires {
+  kommander_type_name(fields_of<T>{});
+};
+
+template <class T, template <class...> class Template>
+inline constexpr bool is_instance = false;
+
+template <template <class...> class Template, class... Arguments>
+inline constexpr bool is_instance<Template<Arguments...>, Template> = true;
+
+template <class T, class... Types>
+concept one_of = (std::is_same_v<T, Types> || ...);
+
+/// Without `char`, because its sign depends on the processor.
+template <class T>
+concept plain_integer = one_of<T, signed char, unsigned char, short, unsigned short, int, unsigned, long, unsigned long,
+                               long long, unsigned long long>;
+
+/// Only an enumeration with a fixed underlying type can hold each number of it.
+template <class T>
+concept fixed_enum = std::is_enum_v<T> && requires {
+  T{std::underlying_type_t<T>{}};
+};
+
+/// True if `T` has an encoding, provided that its parts have one.
+template <class T>
+concept has_encoding =
+  plain_integer<T> || fixed_enum<T> || has_fields<T> || one_of<T, bool, double, std::string, bytes, hlc_timestamp, std::monostate> || is_instance<T, tagged_number> || is_instance<
+    T,
+    std::chrono::
+      duration> || is_instance<T,
+                               std::
+                                 optional> || is_instance<T,
+                                                          std::
+                                                            vector> || is_instance<T,
+                                                                                   std::
+                                                                                     map> || is_instance<T,
+                                                                                                         std::
+                                                                                                           set> || is_instance<T,
+                                                                                                                               std::
+                                                                                                                                 pair> || is_instance<T,
+                                                                                                                                                      std::
+                                                                                                                                                        variant>;
+
+/// A class, so that the compiler reports each type once.
+template <class T>
+struct check_encoding {
+  static_assert(has_encoding<T>, "this type has no encoding: write KOMMANDER_FIELDS(type, members...) after a struct, "
+                                 "in its namespace; include/reference/encoding.md lists the other types");
+};
+
+struct without_encoding {
+  template <class T>
+  without_encoding(const T&) { // NOLINT: implicit on purpose
+    static_cast<void>(check_encoding<T>{});
+  }
+};
+
+template <class T>
+std::size_t count_fields(const T& value) {
+  std::size_t count = 0;
+  auto add = [&count](const char*, const auto&) { ++count; };
+  kommander_fields(fields_of<T>{}, value, add);
+  return count;
+}
+
+// -- writing --------------------------------------------------------------------------------------------------------
+
+class value_writer {
+public:
+  void put_unsigned(std::uint64_t value);
+  void put_signed(std::int64_t value);
+  void put_fixed(std::uint64_t value);
+  void put_text(std::string_view value);
+  void begin_struct(const char* type, std::size_t fields);
+
+  void end_struct() noexcept {
+    --depth_;
+  }
+
+  bytes finish() {
+    return bytes{std::move(out_)};
+  }
+
+private:
+  std::string out_;
+  std::size_t depth_ = 0;
+};
+
+template <class T>
+void put_value(value_writer& out, const T& value) {
+  if constexpr (!has_encoding<T>) {
+    static_cast<void>(check_encoding<T>{});
+  } else if constexpr (has_fields<T>) {
+    out.begin_struct(kommander_type_name(fields_of<T>{}), detail::count_fields(value));
+    auto put_field = [&out](const char*, const auto& field) { detail::put_value(out, field); };
+    kommander_fields(fields_of<T>{}, value, put_field);
+    out.end_struct();
+  } else if constexpr (std::is_same_v<T, double>) {
+    out.put_fixed(std::bit_cast<std::uint64_t>(value));
+  } else if constexpr (std::is_unsigned_v<T>) {
+    out.put_unsigned(value);
+  } else if constexpr (std::is_signed_v<T>) {
+    out.put_signed(value);
+  } else if constexpr (std::is_enum_v<T>) {
+    detail::put_value(out, static_cast<std::underlying_type_t<T>>(value));
+  } else if constexpr (std::is_same_v<T, std::string>) {
+    out.put_text(value);
+  } else if constexpr (std::is_same_v<T, bytes>) {
+    out.put_text(value.view());
+  } else if constexpr (std::is_same_v<T, hlc_timestamp>) {
+    out.put_fixed(value.time);
+    out.put_unsigned(value.node);
+  } else if constexpr (std::is_same_v<T, std::monostate>) {
+    out.put_unsigned(0);
+  } else if constexpr (is_instance<T, tagged_number>) {
+    out.put_unsigned(value.value());
+  } else if constexpr (is_instance<T, std::chrono::duration>) {
+    detail::put_value(out, value.count());
+  } else if constexpr (is_instance<T, std::optional>) {
+    out.put_unsigned(value.has_value() ? 1 : 0);
+    if (value.has_value())
+      detail::put_value(out, *value);
+  } else if constexpr (is_instance<T, std::pair>) {
+    detail::put_value(out, value.first);
+    detail::put_value(out, value.second);
+  } else if constexpr (is_instance<T, std::variant>) {
+    out.put_unsigned(value.index());
+    std::visit([&out](const auto& content) { detail::put_value(out, content); }, value);
+  } else {
+    out.put_unsigned(value.size());
+    for (const auto& element : value)
+      detail::put_value<typename T::value_type>(out, element);
+  }
+}
+
+// -- reading --------------------------------------------------------------------------------------------------------
+
+/// Keeps the first error. After it, all values are 0 or empty.
+class value_reader {
+public:
+  /// Place for the text of an error. Null: outside of all structs, or of their fields.
+  struct place {
+    const char* type = nullptr;
+    const char* field = nullptr;
+    std::size_t depth = 0;
+  };
+
+  explicit value_reader(std::string_view data) noexcept : rest_{data}, size_{data.size()} {}
+
+  std::uint64_t get_unsigned(std::uint64_t max = std::numeric_limits<std::uint64_t>::max());
+  std::int64_t get_signed(std::int64_t min, std::int64_t max);
+  std::uint64_t get_fixed();
+  std::string_view get_text();
+
+  /// Returns a number of elements, fields or bytes. Each of them takes at least one byte of the remaining data.
+  std::size_t get_count();
+
+  /// Returns the number of fields in the data, and changes `at`.
+  std::size_t begin_struct(const char* type);
+
+  void fail(const std::string& what);
+
+  /// Fails with `unknown_fields`, unless `found <= known` or no data remain for the unknown part.
+  void expect_known(const char* what, std::uint64_t found, std::size_t known);
+
+  /// Returns the error, if any. Remaining data are one.
+  std::optional<failure> finish();
+
+  [[nodiscard]] bool ok() const noexcept {
+    return !error_;
+  }
+
+  place at;
+
+private:
+  void fail(status code, const std::string& what, const char* meaning);
+
+  std::string_view rest_;
+  std::size_t size_;
+  std::optional<failure> error_;
+};
+
+template <class T>
+void get_value(value_reader& in, T& value);
+
+template <class T>
+void get_struct(value_reader& in, T& value) {
+  auto outer = in.at;
+  auto found = in.begin_struct(kommander_type_name(fields_of<T>{}));
+  std::size_t known = 0;
+  auto get_field = [&](const char* name, auto& field) {
+    in.at.field = name;
+    if (++known <= found && in.ok())
+      detail::get_value(in, field);
+  };
+  kommander_fields(fields_of<T>{}, value, get_field);
+  in.at.field = nullptr;
+  in.expect_known("field", found, known);
+  in.at = outer;
+}
+
+template <class T, std::size_t... Indexes>
+void get_variant(value_reader& in, T& value, std::index_sequence<Indexes...>) {
+  auto index = in.get_unsigned(std::numeric_limits<std::uint32_t>::max());
+  in.expect_known("alternative", index + 1, sizeof...(Indexes));
+  ((in.ok() && index == Indexes ? detail::get_value(in, value.template emplace<Indexes>()) : void()), ...);
+}
+
+/// Reserves no memory: the count may be a lie. Keys must ascend, so a set or a map has only one encoding.
+template <class T>
+void get_elements(value_reader& in, T& value) {
+  value.clear();
+  for (auto count = in.get_count(); count > 0 && in.ok(); --count) {
+    if constexpr (std::is_same_v<typename T::value_type, bool> && is_instance<T, std::vector>) {
+      value.push_back(in.get_unsigned(1) != 0);
+    } else if constexpr (is_instance<T, std::vector>) {
+      detail::get_value(in, value.emplace_back());
+    } else {
+      typename T::key_type key{};
+      detail::get_value(in, key);
+      if (value.lower_bound(key) != value.end())
+        in.fail("the keys do not ascend");
+      else if constexpr (is_instance<T, std::set>)
+        value.insert(value.end(), std::move(key));
+      else
+        detail::get_value(in, value.try_emplace(value.end(), std::move(key))->second);
+    }
+  }
+}
+
+template <class T>
+void get_value(value_reader& in, T& value) {
+  if constexpr (!has_encoding<T>) {
+    static_cast<void>(check_encoding<T>{});
+  } else if constexpr (has_fields<T>) {
+    detail::get_struct(in, value);
+  } else if constexpr (std::is_same_v<T, double>) {
+    value = std::bit_cast<double>(in.get_fixed());
+  } else if constexpr (std::is_unsigned_v<T>) {
+    value = static_cast<T>(in.get_unsigned(std::numeric_limits<T>::max()));
+  } else if constexpr (std::is_signed_v<T>) {
+    value = static_cast<T>(in.get_signed(std::numeric_limits<T>::min(), std::numeric_limits<T>::max()));
+  } else if constexpr (std::is_enum_v<T>) {
+    std::underlying_type_t<T> number{};
+    detail::get_value(in, number);
+    value = T{number};
+  } else if constexpr (std::is_same_v<T, std::string>) {
+    value = in.get_text();
+  } else if constexpr (std::is_same_v<T, bytes>) {
+    value = bytes::copy(in.get_text());
+  } else if constexpr (std::is_same_v<T, hlc_timestamp>) {
+    value = {in.get_fixed(), in.get_unsigned()};
+  } else if constexpr (std::is_same_v<T, std::monostate>) {
+    in.expect_known("field", in.get_count(), 0);
+  } else if constexpr (is_instance<T, tagged_number>) {
+    value = T{in.get_unsigned()};
+  } else if constexpr (is_instance<T, std::chrono::duration>) {
+    typename T::rep count{};
+    detail::get_value(in, count);
+    value = T{count};
+  } else if constexpr (is_instance<T, std::optional>) {
+    value.reset();
+    if (in.get_unsigned(1) != 0)
+      detail::get_value(in, value.emplace());
+  } else if constexpr (is_instance<T, std::pair>) {
+    detail::get_value(in, value.first);
+    detail::get_value(in, value.second);
+  } else if constexpr (is_instance<T, std::variant>) {
+    detail::get_variant(in, value, std::make_index_sequence<std::variant_size_v<T>>{});
+  } else {
+    detail::get_elements(in, value);
+  }
+}
+
+} // namespace kommander::detail

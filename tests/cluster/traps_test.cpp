@@ -1,0 +1,297 @@
+/// Usual mistakes of an application. Each one fails with its remedy, and none ends in a success with wrong data.
+#define CAF_SUITE cluster_traps
+
+#include <caf/test/unit_test.hpp>
+
+#include <atomic>
+#include <filesystem>
+
+#include "kommander/testing/machine_conformance.hpp"
+#include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/system_config.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+
+using namespace kommander;
+using cluster_test::test_cluster;
+using kommander::test::contains;
+
+namespace {
+
+constexpr partition_id one{1};
+
+/// The type of an entry is an article, and the payload a change of its pieces. Answers with the rest.
+struct stock : keyed_map {
+  bytes apply(const entry& next) override {
+    auto has = values.contains(next.type) ? std::stoi(values[next.type]) : 0;
+    auto rest = has + std::stoi(std::string{next.payload.view()});
+    if (rest < 0)
+      throw refused{"there are only " + std::to_string(has) + " pieces"};
+    return bytes{values[next.type] = std::to_string(rest)};
+  }
+};
+
+/// Stands for a clock or a random number: no two calls in the process return the same.
+std::string unique_text() {
+  static std::atomic<int> calls;
+  return std::to_string(++calls);
+}
+
+struct random_data : keyed_map {
+  bytes apply(const entry& next) override {
+    values[next.type] = unique_text();
+    return {};
+  }
+};
+
+struct random_answers : stock {
+  bytes apply(const entry& next) override {
+    stock::apply(next);
+    return bytes{unique_text()};
+  }
+};
+
+/// Stores an order number for the whole partition, under a key of its own.
+struct numbered_orders : stock {
+  bytes apply(const entry& next) override {
+    values["last-order"] += "+";
+    return stock::apply(next);
+  }
+};
+
+/// Is right, but saves its keys in another order on each node.
+struct any_order : stock {
+  explicit any_order(bool reversed) : is_reversed{reversed} {}
+
+  void save(const key_set& keys, const writer& put) const override {
+    std::vector<std::pair<std::string, std::string>> all{values.begin(), values.end()};
+    if (is_reversed)
+      std::ranges::reverse(all);
+    for (const auto& [key, value] : all)
+      if (keys.contains(key))
+        put(key, value);
+  }
+
+  bool is_reversed;
+};
+
+/// Stores its count and skips the entries in it, although it is no `full_state_machine`.
+state_machine::behavior_type skipping(std::shared_ptr<log_index> stored) {
+  auto apply = [=](const entry& next) {
+    if (std::exchange(*stored, std::max(*stored, next.index)) < next.index)
+      throw refused{"sold out"};
+  };
+  return {[=](const apply_entries& committed) { return apply_each(committed, apply); },
+          [=](const machine_query&) { return machine_answer{bytes{to_string(*stored)}}; }};
+}
+
+propose change_of(const std::string& article, int pieces) {
+  return {.type = article, .payloads = std::to_string(pieces), .key = article};
+}
+
+/// Returns a key that moves in the first split, or one that stays.
+std::string key_that(bool moves, std::string key) {
+  while ((route_key(key) > key_hash_max / 2) != moves)
+    key += "x";
+  return key;
+}
+
+template <class State>
+struct shop : test_cluster {
+  /// `folder` empty: the data are only in memory.
+  explicit shop(const std::string& folder = {})
+    : test_cluster{[folder](caf::actor_system& home, std::size_t number) {
+        auto own = folder.empty() ? folder : folder + "/" + std::to_string(number);
+        return spawn_keyed_state<State>(home, {.folder = own, .save_every = 10, .detached = false});
+      }} {
+    start_all();
+  }
+
+  std::string pieces_of(const std::string& article) {
+    return std::string{call(1, query{.payload = bytes{article}, .key = article})->answer.view()};
+  }
+};
+
+/// Returns the complaint of the test kit.
+std::string complaint_of(testing::cluster& nodes) {
+  try {
+    nodes.check_replicas();
+  } catch (const testing::cluster_failure& why) {
+    CAF_MESSAGE(why.what());
+    return why.what();
+  }
+  return {};
+}
+
+/// Returns the errors of the conformance cases.
+std::string violations_of(const std::function<machine_handle(caf::actor_system&, std::size_t)>& start,
+                          const std::function<void()>& clear, bool has_keys = true) {
+  test::plain_config config;
+  caf::actor_system system{config};
+  auto make_entry = [=](std::uint64_t number) {
+    entry next;
+    next.type = "article" + std::to_string(number % 7);
+    next.payload = bytes{number % 3 == 0 ? "-4" : "1"};
+    next.key_hash = has_keys ? route_key(next.type) : any_key;
+    return next;
+  };
+  std::string errors;
+  for (const auto& each : testing::machine_conformance_cases())
+    errors += each.run({&system, start, clear, make_entry, {bytes{"article1"}, bytes{"article2"}}});
+  return errors;
+}
+
+template <class State>
+std::string violations_of(bool has_keys = true) {
+  test::temporary_directory directory{true};
+  auto start = [&](caf::actor_system& home, std::size_t number) {
+    return spawn_keyed_state<State>(home, {.folder = directory / ("data/" + std::to_string(number)), .save_every = 10});
+  };
+  return violations_of(
+    start, [&] { std::filesystem::remove_all(directory / "data"); }, has_keys);
+}
+
+} // namespace
+
+// -- refusals -------------------------------------------------------------------------------------------------------
+
+CAF_TEST(the commit of a manual proposal fails if the state machine refuses it) {
+  shop<stock> x;
+  CAF_REQUIRE(x.call(1, change_of("apples", 3)));
+  auto order = change_of("apples", -3);
+  order.auto_commit = false;
+  std::vector<commit_proposal> commits;
+  for (auto i = 0; i < 5; ++i)
+    commits.push_back({.ticket = x.call(2, order)->ticket, .key = order.key});
+  for (auto attempt = 0; attempt < 2; ++attempt) {
+    std::string seen;
+    for (const auto& commit : commits) {
+      auto sold = x.call(x.follower(), commit);
+      seen += sold ? "rest " + std::string{sold->answer.view()} : " " + std::string{to_string(sold.error().code)};
+    }
+    CAF_CHECK_EQUAL(seen, "rest 0 refused refused refused refused");
+    x.restart_all();
+  }
+}
+
+CAF_TEST(a repeated request gets its refusal after a restart of all nodes) {
+  test::temporary_directory directory{true};
+  shop<stock> x{directory.path()};
+  auto order = change_of("apples", -1);
+  order.client = client_id{7};
+  order.sequence = 1;
+  auto is_refused = [&] {
+    auto answer = x.call(1, order);
+    return !answer && answer.error().code == status::refused && answer.error().message == "there are only 0 pieces";
+  };
+  CAF_CHECK(is_refused());
+  for (auto i = 0; i < 20; ++i) // the files then include the refused entry
+    CAF_REQUIRE(x.call(1, change_of("apples", 1)));
+  x.restart_all();
+  CAF_CHECK(is_refused());
+  for (std::size_t number = 1; number <= 3; ++number) {
+    x.stop(number);
+    x.start_all();
+  }
+  CAF_CHECK(is_refused());
+  CAF_CHECK_EQUAL(x.pieces_of("apples"), "20");
+}
+
+CAF_TEST(a proposal with a refused payload fails and shows the result of each payload) {
+  shop<stock> x;
+  propose both{.type = "apples", .payloads = {bytes{"-100"}, bytes{"7"}}, .key = "apples"};
+  auto answer = x.answer(x.follower(), both);
+  CAF_CHECK(!checked(answer));
+  CAF_CHECK(answer.code == status::refused);
+  std::vector<payload_result> expected{{bytes{"there are only 0 pieces"}, true}, {bytes{"7"}, false}};
+  CAF_CHECK(answer.results == expected);
+  CAF_CHECK_EQUAL(x.pieces_of("apples"), "7");
+}
+
+CAF_TEST(a plain state machine that skips its stored entries is found) {
+  std::map<std::size_t, std::shared_ptr<log_index>> stored;
+  auto start = [&](caf::actor_system& system, std::size_t number) -> machine_handle {
+    return system.spawn(skipping, stored.try_emplace(number, std::make_shared<log_index>()).first->second);
+  };
+  CAF_CHECK(contains(violations_of(start, [&] { stored.clear(); }), "must be a full_state_machine"));
+  stored.clear();
+  test_cluster x{start};
+  x.start_all();
+  CAF_CHECK(x.answer(1, change_of("apples", -1)).code == status::refused);
+  CAF_CHECK_EQUAL(complaint_of(x), "");
+  x.restart_all();
+  x.leader_of(one);
+  CAF_CHECK(contains(complaint_of(x), "has got the refusal \"sold out\", and after a restart an empty answer"));
+}
+
+// -- keys -----------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a request without a key and a partition is refused) {
+  shop<stock> x;
+  auto put = x.answer(1, propose{.type = "apples", .payloads = "42"});
+  CAF_CHECK(put.code == status::invalid_argument && contains(put.reason, "key"));
+  CAF_CHECK(x.answer(1, query{.payload = bytes{"apples"}}).code == status::invalid_argument);
+  CAF_CHECK(x.answer(1, query{partition_id{}, bytes{"apples"}}).answer.empty());
+}
+
+CAF_TEST(a named partition takes no entry of a key that has moved) {
+  shop<stock> x;
+  auto key = key_that(true, "apples");
+  CAF_CHECK(x.answer(1, propose{one, key, "10"}).code == status::invalid_argument);
+  auto named = change_of(key, 10);
+  named.partition = one;
+  CAF_CHECK(x.call(1, named));
+  CAF_REQUIRE(x.call(1, split_partition{.source = one}));
+  CAF_CHECK(x.answer(1, propose{one, key, "5"}).code == status::invalid_argument);
+  CAF_CHECK(x.answer(1, named).code == status::partition_moved);
+  CAF_CHECK_EQUAL(x.pieces_of(key), "10");
+  CAF_CHECK_EQUAL(complaint_of(x), "");
+}
+
+CAF_TEST(an entry that changes another key is found) {
+  CAF_CHECK_EQUAL(violations_of<stock>(), "");
+  CAF_CHECK(contains(violations_of<stock>(false), "has no key"));
+  CAF_CHECK(contains(violations_of<numbered_orders>(), "changes the data of another key"));
+  shop<numbered_orders> x;
+  CAF_REQUIRE(x.call(1, split_partition{.source = one}));
+  for (auto moves : {false, true})
+    CAF_REQUIRE(x.call(1, change_of(key_that(moves, "apples"), 1)));
+  CAF_CHECK(contains(complaint_of(x), "An entry may change only the data of its own key"));
+}
+
+// -- replicas that differ -------------------------------------------------------------------------------------------
+
+CAF_TEST(replicas with different states are found) {
+  test::temporary_directory directory{true};
+  for (const auto& folder : {std::string{}, directory.path()}) {
+    shop<random_data> x{folder};
+    CAF_REQUIRE(x.call(1, change_of("apples", 1)));
+    CAF_CHECK(contains(complaint_of(x), "have different states of partition 1"));
+  }
+}
+
+CAF_TEST(replicas with different answers are found) {
+  CAF_CHECK(contains(violations_of<random_answers>(), "two nodes give different results"));
+  shop<random_answers> x;
+  CAF_REQUIRE(x.call(1, change_of("apples", 1)));
+  CAF_CHECK(contains(complaint_of(x), "of partition 1 has got the answer"));
+}
+
+CAF_TEST(equal states are equal in any order of their export) {
+  test::temporary_directory directory{true};
+  test_cluster x{[&](caf::actor_system& system, std::size_t number) {
+    auto make = [=](partition_id) { return std::make_unique<any_order>(number == 2); };
+    return spawn_keyed_state(system, make, {.folder = directory / std::to_string(number), .detached = false});
+  }};
+  x.start_all();
+  for (const auto* article : {"apples", "pears"})
+    CAF_REQUIRE(x.call(1, change_of(article, 1)));
+  CAF_CHECK_EQUAL(complaint_of(x), "");
+}
+
+CAF_TEST(the test kit refuses a detached state machine) {
+  test_cluster x{[](caf::actor_system& system, std::size_t) { return spawn_keyed_state<stock>(system); }};
+  auto started = x.start(1);
+  CAF_REQUIRE(!started);
+  CAF_CHECK(contains(started.error().message, "keyed_state_options::detached"));
+}

@@ -1,0 +1,79 @@
+/// kommanderctl finds a replica of the key-value store with wrong data, and repairs it.
+#define CAF_SUITE process_reseed
+
+#include "kommander/kommander.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <httplib.h>
+#include <rocksdb/db.h>
+
+#include "examples/kv/store.hpp"
+#include "tests/process/harness/program.hpp"
+#include "tests/process/harness/test.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/system_config.hpp"
+
+using namespace process_test;
+
+namespace {
+
+/// Changes the text "right" to "wrong" in all records of a stopped node's store. Returns their number.
+int spoil_store(const std::string& folder) {
+  rocksdb::DB* opened = nullptr;
+  CAF_REQUIRE_EQUAL(rocksdb::DB::Open({}, folder, &opened).ToString(), "OK");
+  std::unique_ptr<rocksdb::DB> db{opened};
+  std::unique_ptr<rocksdb::Iterator> each{db->NewIterator({})};
+  auto changed = 0;
+  for (each->SeekToFirst(); each->Valid(); each->Next())
+    if (auto record = each->value().ToString(); record.find("right") != std::string::npos)
+      changed += db->Put({}, each->key(), record.replace(record.find("right"), 5, "wrong")).ok() ? 1 : 0;
+  return changed;
+}
+
+} // namespace
+
+CAF_TEST(check names the replica that differs and its reseed makes all replicas equal) {
+  auto options = patient_options(1);
+  options.serves_store = true;
+  const std::vector http_ports{next_port(), next_port(), next_port()};
+  options.security = [=](std::size_t node) {
+    return std::vector{"--http-port=" + std::to_string(http_ports.at(node))};
+  };
+  with_cluster(options, [&](cluster& servers, client& user) {
+    auto tool = [&](const std::vector<std::string>& words) {
+      auto result = run_ctl(servers, {0}, words);
+      CAF_MESSAGE(result.output);
+      return result;
+    };
+    kommander::test::middleman_config config;
+    caf::actor_system system{config};
+    auto first = kommander::connect(system, servers.client_address(0), std::chrono::minutes{1});
+    CAF_REQUIRE(first.ok());
+    CAF_REQUIRE(kommander::test::eventually([&] { return kv::store{*first}.put("users/ann", "right").ok(); }));
+    CAF_CHECK(tool({"check"}).end == ending{});
+
+    CAF_REQUIRE(servers.terminate(1) == ending{});
+    CAF_CHECK(tool({"reseed", "n2", "1", "--yes"}).says("Start the node first"));
+    CAF_REQUIRE(spoil_store(servers.applied_path(1)) > 0);
+    servers.start(1);
+    user.await_all_ready();
+    auto found = tool({"check"});
+    CAF_CHECK(found.end == (ending{1, 0}));
+    CAF_CHECK(found.says("kommanderctl reseed n2 1") && !found.says("reseed n1") && !found.says("reseed n3"));
+
+    CAF_REQUIRE(user.lead(1, 1));
+    CAF_CHECK(tool({"reseed", "n2", "1", "--yes"}).says("n2 has the leader's state of partition 1"));
+    CAF_CHECK(tool({"check"}).says("partition 1: the same state"));
+
+    httplib::Client web{servers.client_address(1).host, http_ports[1]};
+    web.set_read_timeout(std::chrono::minutes{2});
+    auto answer = web.Post("/v1/partitions/1/reseed", "{}", "application/json");
+    CAF_REQUIRE(static_cast<bool>(answer));
+    CAF_CHECK_EQUAL(answer->status, 200);
+    servers.kill(1);
+    servers.start(1);
+    user.await_all_ready();
+    CAF_CHECK(tool({"check"}).end == ending{});
+  });
+}

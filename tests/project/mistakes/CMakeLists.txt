@@ -1,0 +1,8 @@
+# The compiler's errors for wrong types. mistakes.inc is compiled only by the test, with the flags of an application.
+kommander_tests(mistakes SOURCES mistakes_test.cpp LINK kommander_flags TIMEOUT 600 READS_CHECKOUT)
+set(folders "$<TARGET_PROPERTY:kommander,INTERFACE_INCLUDE_DIRECTORIES>")
+set(macros "$<TARGET_PROPERTY:kommander,INTERFACE_COMPILE_DEFINITIONS>")
+set(flags_file "${CMAKE_CURRENT_BINARY_DIR}/application_flags")
+file(GENERATE OUTPUT "${flags_file}"
+     CONTENT "-std=c++20 '-I$<JOIN:${folders},' '-I>' $<$<BOOL:${macros}>:-D$<JOIN:${macros}, -D>>")
+target_compile_definitions(test-mistakes PRIVATE CXX_COMPILER="${CMAKE_CXX_COMPILER}" FLAGS_FILE="${flags_file}")

@@ -1,0 +1,41 @@
+/// Wrong types of requests and events, and what the compiler says about them.
+#define CAF_SUITE mistakes
+
+#include <caf/test/unit_test.hpp>
+
+#include <sstream>
+
+#include "tests/support/shell.hpp"
+#include "tests/support/text.hpp"
+
+using namespace kommander;
+
+namespace {
+
+std::size_t lines_with(const std::string& text, const std::string& mark, const std::string& words) {
+  std::istringstream in{text};
+  std::size_t found = 0;
+  for (std::string line; std::getline(in, line);)
+    found += line.find(mark) != std::string::npos && line.find(words) != std::string::npos ? 1 : 0;
+  return found;
+}
+
+} // namespace
+
+CAF_TEST(each wrong request or event gives one readable error) {
+  std::string path = KOMMANDER_SOURCE_DIR "/tests/project/mistakes/mistakes.inc";
+  auto said =
+    test::run_shell("LC_ALL=C '" CXX_COMPILER "' '@" FLAGS_FILE "' -w -fsyntax-only -x c++ '" + path + "'").output;
+  CAF_MESSAGE(said);
+  std::size_t all = 0;
+  for (const auto* words : {"is no event", "is no request", "does not accept", "is no handle", "has no encoding",
+                            "is no state_machine", "has only a part of", "has no type"}) {
+    auto mistakes = lines_with(test::read_file(path), " // ", words);
+    CAF_CHECK(mistakes > 0);
+    CAF_CHECK(lines_with(said, "error:", words) == mistakes);
+    all += mistakes;
+  }
+  // The compiler has its own words for a member that KOMMANDER_FIELDS lacks.
+  CAF_CHECK(lines_with(said, "point", "decomposes into 2 elements") > 0);
+  CAF_CHECK(lines_with(said, "error:", "") == all + 1);
+}

@@ -1,0 +1,58 @@
+/// A listener for `follow_log` that keeps what it gets.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "kommander/client.hpp"
+#include "tests/support/cluster/answer_after.hpp"
+
+namespace cluster_test {
+
+/// With real threads, lock `mutex` to read it.
+struct heard_entries {
+  std::mutex mutex;
+  std::vector<kommander::entry> entries;
+  kommander::bytes position; ///< Empty: the feed has not begun.
+  std::size_t messages = 0;
+  std::optional<kommander::follow_ended> end;
+  std::chrono::milliseconds answer_time{0};
+  bool listens = true; ///< False: it ignores all further messages, as after a crash.
+
+  /// Returns the payloads, each with a space behind it.
+  [[nodiscard]] std::string text() const {
+    std::string all;
+    for (const auto& each : entries)
+      all += std::string{each.payload.view()} + " ";
+    return all;
+  }
+};
+
+inline kommander::entry_listener spawn_hearer(caf::actor_system& system, std::shared_ptr<heard_entries> heard) {
+  using namespace kommander;
+  return system.spawn([heard](entry_listener::pointer self) -> entry_listener::behavior_type {
+    return {
+      [heard, self](const followed_entries& next) -> caf::result<entries_seen> {
+        std::lock_guard lock{heard->mutex};
+        if (!heard->listens)
+          return entries_seen{};
+        heard->entries.insert(heard->entries.end(), next.entries.begin(), next.entries.end());
+        heard->position = next.position;
+        ++heard->messages;
+        if (heard->answer_time.count() == 0)
+          return entries_seen{};
+        return answer_after(self, heard->answer_time, entries_seen{});
+      },
+      [heard](const follow_ended& end) {
+        std::lock_guard lock{heard->mutex};
+        heard->end = end;
+      },
+    };
+  });
+}
+
+} // namespace cluster_test

@@ -1,0 +1,140 @@
+#include "actors/client/feed_core.hpp"
+
+#include "kommander/detail/encoding.hpp"
+
+#define CAF_SUITE feed_core
+#include <caf/test/unit_test.hpp>
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace {
+
+log_cursor at(std::uint64_t partition, std::uint64_t next, hash_range keys = {}) {
+  return {cursor_stage::reading, partition_id{partition}, log_index{next}, keys};
+}
+
+log_cursor unrouted(log_cursor cursor) {
+  cursor.routed = false;
+  return cursor;
+}
+
+applied_page page_to(std::vector<log_cursor> next, bool has_entry = true) {
+  std::string content;
+  if (has_entry)
+    byte_writer{content}.put(entry{});
+  return {status::success, {}, {}, std::move(next), bytes{std::move(content)}};
+}
+
+struct staged_feed {
+  explicit staged_feed(const std::vector<log_cursor>& position) : core{position, 60s} {
+    core.take_batch();
+  }
+
+  std::vector<feed_read> reads() {
+    now = std::max(now, core.next_read().value_or(now));
+    return core.take_reads(now);
+  }
+
+  feed_read read() {
+    auto all = reads();
+    CAF_REQUIRE_EQUAL(all.size(), 1u);
+    return all.front();
+  }
+
+  void answer(const feed_read& which, applied_page page) {
+    core.answered(which, std::move(page), now);
+  }
+
+  feed_core core;
+  time_point now{1s};
+};
+
+} // namespace
+
+CAF_TEST(the next read waits until the listener takes the page) {
+  staged_feed x{{at(1, 5)}};
+  x.answer(x.read(), page_to({at(1, 6, {0, 9}), at(2, 1, {10, key_hash_max})}));
+  CAF_CHECK(x.reads().empty());
+  auto batch = x.core.take_batch().value();
+  CAF_CHECK(batch.partition == partition_id{1} && batch.entries.size() == 1);
+  CAF_CHECK((decode_position(batch.position) == std::vector{at(1, 6, {0, 9}), at(2, 1, {10, key_hash_max})}));
+  CAF_CHECK(x.reads().size() == 2 && !x.core.take_batch());
+}
+
+CAF_TEST(a position has no page that still waits) {
+  staged_feed x{{at(1, 5, {0, 9}), at(2, 5, {10, 19})}};
+  auto both = x.reads();
+  x.answer(both.at(0), page_to({at(1, 6, {0, 9})}));
+  x.answer(both.at(1), page_to({at(2, 6, {10, 19})}));
+  CAF_CHECK((decode_position(x.core.take_batch()->position) == std::vector{at(1, 6, {0, 9}), at(2, 5, {10, 19})}));
+}
+
+CAF_TEST(the first message waits until all keys have a place) {
+  staged_feed x{{log_cursor{}}};
+  log_cursor rest{.keys = {10, key_hash_max}};
+  x.answer(x.read(), page_to({at(1, 5, {0, 9}), rest}, false));
+  CAF_CHECK(!x.core.take_batch());
+  x.answer(x.read(), page_to({at(2, 7, rest.keys)}, false));
+  CAF_CHECK(x.core.take_batch() && x.reads().size() == 2);
+}
+
+CAF_TEST(neighbours in one partition become one cursor) {
+  staged_feed x{{at(1, 9, {0, 9}), at(1, 5, {10, 19})}};
+  auto behind = x.read();
+  CAF_CHECK(behind.what.from.next == log_index{5} && behind.what.until == log_index{9});
+  x.answer(behind, page_to({at(1, 9, {10, 19})}, false));
+  CAF_CHECK((x.core.cursors() == 1 && x.read().what.from == at(1, 9, {0, 19})));
+}
+
+CAF_TEST(an idle cursor asks another replica and takes only the first page) {
+  staged_feed x{{at(1, 5)}};
+  x.answer(x.read(), page_to({at(1, 5)}, false));
+  CAF_CHECK(!x.core.take_batch());
+  auto both = x.reads();
+  CAF_REQUIRE(both.size() == 2 && both[0].what.waits && !both[1].what.waits);
+  x.answer(both[1], page_to({at(1, 6)}));
+  CAF_CHECK(x.core.take_batch());
+  x.answer(both[0], page_to({at(1, 6)}));
+  CAF_CHECK(!x.core.take_batch() && x.read().what.turn == 1);
+}
+
+CAF_TEST(entries are lost only if no other replica has them) {
+  staged_feed x{{at(1, 5)}};
+  for (unsigned attempt = 0; attempt < feed_core::attempts_max; ++attempt)
+    x.answer(x.read(), {status::snapshot_required, {}, "gone"});
+  x.answer(x.read(), page_to({at(1, 6)}, false));
+  std::set<std::uint64_t> turns;
+  while (!x.core.end()) {
+    auto next = x.read();
+    turns.insert(next.what.turn);
+    x.answer(next,
+             {turns.size() == 1 ? status::snapshot_required : status::not_hosted, {}, std::to_string(turns.size())});
+  }
+  CAF_CHECK(turns.size() == feed_core::attempts_max && x.core.end()->code == status::snapshot_required);
+}
+
+CAF_TEST(the survivor of a merge without keys waits for the end of the source) {
+  staged_feed x{{unrouted(at(1, 5)), unrouted(at(2, 3))}};
+  auto both = x.reads();
+  auto merged = page_to({unrouted(at(1, 8))});
+  merged.merged = partition_id{2};
+  x.answer(both.at(0), merged);
+  CAF_CHECK(!x.core.take_batch());
+  x.answer(both.at(1), page_to({unrouted(at(1, 8))}));
+  CAF_CHECK(x.core.take_batch()->partition == partition_id{2} && x.core.cursors() == 1);
+  x.answer(x.read(), merged);
+  CAF_CHECK(x.core.take_batch()->partition == partition_id{1});
+}
+
+CAF_TEST(a position with a key in two cursors is invalid) {
+  auto encoded = [](const std::vector<log_cursor>& cursors) {
+    std::string result;
+    byte_writer out{result};
+    out.formatted_by([&] { out.list(cursors); });
+    return bytes{std::move(result)};
+  };
+  CAF_CHECK((decode_position(encoded({at(1, 5, {0, 9}), at(2, 5, {10, 19})}))));
+  CAF_CHECK((!decode_position(encoded({at(1, 5, {0, 10}), at(2, 5, {10, 19})}))));
+  CAF_CHECK((!decode_position(encoded({})) && !decode_position(encoded({log_cursor{}}))));
+}
