@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/caf/caf_generation.hpp"
+#include "actors/caf/open_request.hpp"
 #include "actors/common/times.hpp"
 
 namespace kommander::detail {
@@ -57,13 +58,7 @@ bool await_end(const std::future<failure>& end, caf::actor_system& system, milli
 
 void send_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
                   cafx::answer_handler answered, std::chrono::milliseconds limit) {
-  auto id = self.new_request_id(caf::message_priority::normal);
-  cafx::await_answer(self, id, std::move(answered), limit);
-  if (receiver)
-    cafx::enqueue(receiver, self.ctrl(), std::move(request), self.context(), id);
-  else
-    cafx::enqueue(self.ctrl(), nullptr, caf::make_message(caf::make_error(caf::sec::request_receiver_down)),
-                  self.context(), id.response_id());
+  cafx::open_request(self, receiver, std::move(request), std::move(answered), limit);
 }
 
 failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message request, milliseconds limit,
@@ -131,3 +126,23 @@ event_listener spawn_listener(caf::actor_system& system, const std::type_info& w
 }
 
 } // namespace kommander::detail
+
+namespace kommander::cafx {
+
+caf::message_id open_request(caf::scheduled_actor& self, const caf::strong_actor_ptr& receiver, caf::message request,
+                             answer_handler answered, std::chrono::milliseconds limit) {
+  auto id = self.new_request_id(caf::message_priority::normal);
+  await_answer(self, id, std::move(answered), limit);
+  if (receiver)
+    enqueue(receiver, self.ctrl(), std::move(request), self.context(), id);
+  else
+    give_up_request(self, id);
+  return id;
+}
+
+void give_up_request(caf::scheduled_actor& self, caf::message_id id) {
+  enqueue(self.ctrl(), nullptr, caf::make_message(caf::make_error(caf::sec::request_receiver_down)), self.context(),
+          id.response_id());
+}
+
+} // namespace kommander::cafx

@@ -131,12 +131,12 @@ std::vector<feed_read> feed_core::take_reads(time_point now) {
     if (what.until < each.cursor.next)
       continue; // it waits for its neighbour
     each.is_asked = true;
-    reads.push_back({each.serial, what});
+    reads.push_back({each.serial, what, now});
     if (!std::exchange(each.is_idle, false))
       continue;
     what.turn += ++each.probes;
     what.waits = false;
-    reads.push_back({each.serial, what});
+    reads.push_back({each.serial, what, now});
   }
   return reads;
 }
@@ -165,8 +165,8 @@ void feed_core::answered(const feed_read& read, applied_page page, time_point no
       return fail(at, {page.code == status::success ? status::errored : page.code, std::move(page.reason)}, now);
     each.failures = 0;
     each.lost.reset();
-    each.is_idle = !must_wait;
-    due_.emplace(must_wait ? now + feed_pause_max : now, at->first);
+    each.is_idle = !must_wait && now - read.sent >= applied_wait / 2; // a node with too many reads answers early
+    due_.emplace(each.is_idle ? now : now + feed_pause_max, at->first);
     return;
   }
   each.turn = read.what.turn;

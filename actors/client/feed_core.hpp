@@ -25,6 +25,7 @@ std::optional<std::vector<log_cursor>> decode_position(const bytes& position);
 struct feed_read {
   std::uint64_t serial = 0; ///< Number of the cursor, which each advance changes.
   read_applied what;
+  time_point sent = {};
 };
 
 struct feed_batch {

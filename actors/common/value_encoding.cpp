@@ -6,6 +6,20 @@
 
 namespace kommander::detail {
 
+namespace {
+
+/// Returns the maximum nominal size of all elements, for data of this size. One byte may stand for a large struct.
+std::uint64_t elements_memory_max(std::uint64_t size) {
+  return (std::uint64_t{64} << 20) + 32 * size;
+}
+
+std::string too_much_memory(std::uint64_t memory, std::uint64_t size) {
+  return "the elements need " + std::to_string(memory) + " bytes of memory, but " + std::to_string(size)
+         + " bytes of data allow only " + std::to_string(elements_memory_max(size));
+}
+
+} // namespace
+
 // -- value_writer ---------------------------------------------------------------------------------------------------
 
 void value_writer::put_unsigned(std::uint64_t value) {
@@ -30,6 +44,18 @@ void value_writer::begin_struct(const char* type, std::size_t fields) {
     throw std::length_error{"cannot encode " + std::string{type} + ": the value has more than "
                             + std::to_string(depth_max) + " structs within each other; store its parts in a list"};
   put_unsigned(fields);
+}
+
+void value_writer::put_count(std::size_t count, std::uint64_t size) {
+  memory_ += count * size;
+  put_unsigned(count);
+}
+
+bytes value_writer::finish() {
+  if (memory_ > elements_memory_max(out_.size()))
+    throw std::length_error{"cannot encode the value: " + too_much_memory(memory_, out_.size())
+                            + "; divide it, or leave out the empty elements"};
+  return bytes{std::move(out_)};
 }
 
 // -- value_reader ---------------------------------------------------------------------------------------------------
@@ -70,6 +96,13 @@ std::size_t value_reader::get_count() {
   if (count > rest_.size())
     fail("the count is " + std::to_string(count) + ", but only " + std::to_string(rest_.size()) + " bytes follow");
   return ok() ? static_cast<std::size_t>(count) : 0;
+}
+
+std::size_t value_reader::get_count(std::uint64_t size) {
+  auto count = get_count();
+  if (memory_ += count * size; memory_ > elements_memory_max(size_))
+    fail(too_much_memory(memory_, size_));
+  return ok() ? count : 0;
 }
 
 std::string_view value_reader::get_text() {

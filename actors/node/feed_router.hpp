@@ -5,6 +5,7 @@
 #include "actors/node/helpers.hpp"
 #include "actors/node/whereabouts.hpp"
 #include "actors/partition/page_reader.hpp"
+#include "kommander/call.hpp"
 
 namespace kommander {
 
@@ -12,6 +13,9 @@ class feed_router {
 public:
   /// Maximum number of open reads at other nodes. They must leave room for the other requests between nodes.
   static constexpr std::size_t remote_reads_max = 256;
+
+  /// Number of them after which further ones do not wait for entries. So waiting reads keep no feed out.
+  static constexpr std::size_t remote_waits_max = 192;
 
   feed_router(const node_context& node, const replica_table& running, const whereabouts& places,
               const helper_handles& helpers)
@@ -28,18 +32,24 @@ public:
       return std::move(*early);
     auto id = read.from.partition;
     auto replica = read.from.next ? replica_of(id, read.turn, *map) : node_id{};
-    if (!is_same_node(replica, node_.self.id))
-      return ask_elsewhere({replica, read});
+    if (id && map->was_removed(id))
+      return read_removed({replica, read}, page_after_removal(read.from, *map));
+    if (!is_same_node(replica, node_.self.id)) {
+      ask_replica({replica, read}, promised());
+      return caf::delegated<applied_page>{};
+    }
     if (auto found = partitions_.find(id); found != partitions_.end())
       return node_.actor->delegate(found->second.actor, read);
     return applied_page{status::restore_in_progress, {}, places_.absence(id).reason};
   }
 
 private:
+  using page_handler = std::function<void(applied_page)>;
+
   /// Adds the cluster and the partition to a cursor that lacks them.
   std::optional<applied_page> answer_from_map(log_cursor& cursor, const partition_map* map) const {
     auto cluster = node_.identity->card().cluster;
-    if (map == nullptr || cluster == 0)
+    if (map == nullptr)
       return applied_page{status::restore_in_progress, {}, "this node does not know the partition map yet"};
     if (cursor.cluster != 0 && cursor.cluster != cluster)
       return applied_page{status::snapshot_required,
@@ -56,9 +66,8 @@ private:
                               + "; follow only keys that have an owner"};
       cursor.partition = owner->id;
     }
-    if (cursor.partition && map->was_removed(cursor.partition))
-      return page_after_removal(cursor, *map);
-    if (cursor.partition && map->find(cursor.partition) == nullptr) // after the start, only this map can be old
+    if (cursor.partition && map->find(cursor.partition) == nullptr
+        && !map->was_removed(cursor.partition)) // after the start, only this map can be old
       return applied_page{cursor.stage == cursor_stage::starting ? status::unknown_partition
                                                                  : status::restore_in_progress,
                           {},
@@ -76,23 +85,51 @@ private:
     return hosts.empty() ? node_id{} : hosts[turn % hosts.size()];
   }
 
-  caf::result<applied_page> ask_elsewhere(const replica_question& question) {
-    if (remote_reads_ >= remote_reads_max)
-      return applied_page{status::proposal_queue_full,
-                          {},
-                          "feeds of this node have " + std::to_string(remote_reads_max)
-                            + " open reads at other nodes, the maximum; follow through spawn_client"};
-    ++remote_reads_;
-    auto answer = [this, promise = node_.promise<applied_page>()](applied_page page) mutable {
-      --remote_reads_;
-      if (page.code == status::unknown_partition) // the map has it, so it has yet to start there
-        page.code = status::not_hosted;
-      promise.deliver(std::move(page));
-    };
-    node_.actor->request(helpers_.caller, caf::infinite, question)
-      .then([answer](applied_page& page) mutable { answer(std::move(page)); },
-            [answer](const caf::error&) mutable { answer(stopping<applied_page>()); });
+  /// The source of a merge stays on a node while feeds read it there. If the replica has nothing, the survivor tells whether the
+  /// cursor is at the end. Until then the cursor stays at the source, so its next read asks another replica.
+  caf::result<applied_page> read_removed(const replica_question& question, applied_page after) {
+    if (!question.of || (after.code == status::success && after.next.front().next == after_all))
+      return after;
+    ask_replica(question, [this, after, read = question.what, to = promised()](applied_page page) {
+      if (!read.waits || (page.code == status::success && page.next != std::vector{read.from}))
+        return to(std::move(page));
+      if (after.code != status::success)
+        return to(after);
+      auto arrival = read;
+      arrival.from = after.next.front();
+      ask(node_.actor->ctrl(), caf::make_message(arrival), to);
+    });
     return caf::delegated<applied_page>{};
+  }
+
+  void ask_replica(replica_question question, const page_handler& to) {
+    if (remote_reads_ >= remote_reads_max)
+      return to({status::proposal_queue_full,
+                 {},
+                 "feeds of this node have " + std::to_string(remote_reads_max)
+                   + " open reads at other nodes, the maximum; follow through spawn_client"});
+    question.what.waits = question.what.waits && remote_reads_ < remote_waits_max;
+    ++remote_reads_;
+    ask(caf::actor_cast<caf::strong_actor_ptr>(helpers_.caller), caf::make_message(question),
+        [this, to](applied_page page) {
+          --remote_reads_;
+          if (page.code == status::unknown_partition) // only the map tells whether the partition exists
+            page.code = status::not_hosted;
+          to(std::move(page));
+        });
+  }
+
+  void ask(const caf::strong_actor_ptr& receiver, caf::message question, const page_handler& to) {
+    detail::send_request(*node_.actor, receiver, std::move(question),
+                         [to](cafx::message_content* answer, const caf::error&) {
+                           auto page = answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt;
+                           to(page ? std::move(*page) : stopping<applied_page>());
+                         });
+  }
+
+  /// Returns the function that answers the present request.
+  [[nodiscard]] page_handler promised() const {
+    return [promise = node_.promise<applied_page>()](applied_page page) mutable { promise.deliver(std::move(page)); };
   }
 
   const node_context& node_;

@@ -148,7 +148,7 @@ void hosted_replicas::host() {
   if (orders.record)
     logs_.store(hosted_record::name, encode(*orders.record));
   for (auto id : orders.stop)
-    end_partition(id);
+    end_after_feeds(id);
   for (auto id : orders.recover)
     recover(id);
   for (auto id : orders.load_votes)
@@ -187,6 +187,23 @@ void hosted_replicas::load_votes(partition_id id) {
     return; // the drop would need its votes; the next start tries again
   loading_votes_.insert(id);
   node_.send(logs_.reader_of(id), wal_recover{id, node_.actor});
+}
+
+/// The survivor of a merge has the data of the source, but not its entries.
+void hosted_replicas::end_after_feeds(partition_id id) {
+  auto found = partitions_.find(id);
+  auto map = node_.links->map();
+  auto has_merged = [&](const operation_info& each) { return each.kind == operation_kind::merge && each.source == id; };
+  if (found == partitions_.end() || !map || !map->was_removed(id) || std::ranges::none_of(map->operations, has_merged))
+    return end_partition(id);
+  auto finished = [this, id](cafx::message_content*, const caf::error&) {
+    if (!node_.runs() || !partitions_.contains(id))
+      return;
+    end_partition(id);
+    publish_routes();
+  };
+  detail::send_request(*node_.actor, caf::actor_cast<caf::strong_actor_ptr>(found->second.actor),
+                       caf::make_message(finish_feeds{}), finished);
 }
 
 /// The message to the partition arrives behind all forwarded requests, and no others follow.

@@ -95,6 +95,7 @@ private:
   void drop(partition_id id);
   void recover(partition_id id);
   void load_votes(partition_id id);
+  void end_after_feeds(partition_id id);
   void end_partition(partition_id id);
 
   const node_context& node_;

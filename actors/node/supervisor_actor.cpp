@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "actors/caf/open_request.hpp"
 #include "actors/common/node_budget.hpp"
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
@@ -172,6 +173,7 @@ private:
     std::size_t size = 0;
     time_point deadline{};
     std::optional<caf::typed_response_promise<worker_result>> caller; ///< Unset after the timeout.
+    caf::message_id request = {};
   };
 
   struct running_worker {
@@ -255,10 +257,12 @@ private:
     awaited_.erase(id);
     open_.entries -= worker.tasks.size();
     open_.bytes -= worker.task_bytes;
-    for (auto& [number, task] : worker.tasks)
+    for (auto& [number, task] : worker.tasks) {
+      cafx::give_up_request(*this, task.request);
       if (task.caller)
         task.caller->deliver(result_of(status::replication_failed, worker.label + " has not answered, because " + cause
                                                                      + "; the outcome is unknown"));
+    }
   }
 
   worker_problem_list list_problems() const {
@@ -297,7 +301,7 @@ private:
     open_.entries += 1;
     open_.bytes += size;
     awaited_.insert(id);
-    detail::send_request(
+    worker.tasks.at(number).request = cafx::open_request(
       *this, worker.actor, caf::make_message(worker_task{asked.key, asked.payload.compacted()}),
       [this, id, number](cafx::message_content* answer, const caf::error& why) { on_answer(id, number, answer, why); });
     go_on();

@@ -60,7 +60,6 @@ public:
   void push() {
     if (!may_push())
       return;
-    auto taken_over = machine_.state().taken_over_at();
     auto is_copied = [&](const entry& x, const entry& y) { return copies_.waits_for(x.index) && !same_proposal(x, y); };
     for (auto all = take_through(waiting_, std::ranges::adjacent_find(waiting_, is_copied)); !all.empty();) {
       auto part = take_through(all, std::ranges::find(all, entry_kind::checkpoint, &entry::kind));
@@ -72,8 +71,6 @@ public:
       if (has_checkpoint || (compaction_.wants_capture() && !replica_.core().log().splits_proposal(at)))
         compaction_.capture({at, machine_.state().encode()});
     }
-    if (taken_over != machine_.state().taken_over_at())
-      machine_.observe_tickets(); // entries for keys that have moved here are later than those of their former owner
     machine_.publish_map();
   }
 

@@ -50,6 +50,8 @@ void compaction_core::installed(log_index index, log_index checkpoint) {
   captures_.clear();
   capture_entries_ = capture_bytes_ = 0;
   unwritten_.reset();
+  has_failed_ = false; // a repetition would move the boundary before the new kept state is written
+  repeat_at_.reset();
   sizes_ = log_sizes{index};
   end_pass();
   held_back_ = false;

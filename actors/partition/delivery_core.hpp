@@ -56,6 +56,11 @@ public:
     return sent_;
   }
 
+  /// True if the last message was a `control` entry.
+  [[nodiscard]] bool sent_step() const noexcept {
+    return sent_step_;
+  }
+
   /// The state machine has answered the outstanding message, as in `applied::results`.
   void answered(std::span<const entry_result> results = {});
 

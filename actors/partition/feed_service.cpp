@@ -25,7 +25,7 @@ void feed_service::handle(const read_applied& request, responder<applied_page> t
     return replica_.refuse(to, std::move(*stopped));
   if (!request.from.next && (machine_.halted() || !replica_.core().is_ready())) // only the leader knows the present
     return replica_.refuse(to, {status::node_is_not_leader, replica_.name() + " has no leader that is ready"});
-  if (open_.size() >= reads_max)
+  if (open_.size() >= reads_max && !make_room())
     return replica_.refuse(to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
                                                                + " waiting feeds on this node, the maximum"});
   open_read open{page_reader{request}, std::move(to), replica_.now() + applied_wait};
@@ -38,20 +38,47 @@ void feed_service::handle(const read_applied& request, responder<applied_page> t
   set_alarm();
 }
 
-/// True if the read has its answer.
-bool feed_service::advance(open_read& open, std::span<const entry> entries) const {
+void feed_service::handle(const finish_feeds&, responder<operation_result> to) {
+  if (auto stopped = replica_.refuse_stopped())
+    return to(std::move(*stopped));
+  finished_ = std::move(to);
+  finish_by_ = replica_.now() + finish_time;
+  open_.remove_if([this](open_read& open) { return advance(open); });
+  if (finish_at() <= replica_.now())
+    std::exchange(finished_, {})({status::success, {}});
+  set_alarm();
+}
+
+time_point feed_service::finish_at() const {
+  return open_.empty() ? std::min(needed_until_, finish_by_) : finish_by_;
+}
+
+/// False if all open reads wait for the log.
+bool feed_service::make_room() {
+  auto idle = std::ranges::find_if(open_, [now = view()](const open_read& open) { return !open.reader.wanted(now); });
+  if (idle == open_.end())
+    return false;
+  answer(*idle, without_entries(idle->reader));
+  open_.erase(idle);
+  return true;
+}
+
+/// True if the read has its answer. `page`: the answer, if it is known.
+bool feed_service::advance(open_read& open, std::optional<applied_page> page) {
   auto now = view();
-  auto page = open.reader.look(now);
   if (!page)
-    page = open.reader.take(entries, now);
-  if (!page && !open.reader.asked().waits && (open.reader.has_advanced() || !open.reader.wanted(now)))
+    page = open.reader.look(now);
+  auto is_complete = finished_ && now.last >= replica_.core().commit_index(); // no further entry will come
+  if (!page && (!open.reader.asked().waits || is_complete) && (open.reader.has_advanced() || !open.reader.wanted(now)))
     page = without_entries(open.reader);
   if (page)
     answer(open, std::move(*page));
   return page.has_value();
 }
 
-void feed_service::answer(const open_read& open, applied_page page) const {
+void feed_service::answer(const open_read& open, applied_page page) {
+  if (page.code == status::success && (!finished_ || page.next != std::vector{open.reader.asked().from}))
+    needed_until_ = replica_.now() + return_time;
   page.leader = replica_.known_leader();
   open.to(std::move(page));
 }
@@ -107,8 +134,12 @@ bool feed_service::take_read(const wal_read_done& found) {
   if (found.peer != feed_reader)
     return false;
   reads_log_ = false;
+  page_encoder encoder;
   open_.remove_if([&](open_read& open) {
-    if (advance(open, found.entries))
+    auto page = open.reader.look(view());
+    if (!page && encoder.size() < turn_bytes_max)
+      page = open.reader.take(found.entries, view(), encoder);
+    if (advance(open, std::move(page)))
       return true;
     auto has_failed = found.entries.empty() && open.reader.wanted(view()) == found.first;
     if (has_failed)
@@ -120,10 +151,11 @@ bool feed_service::take_read(const wal_read_done& found) {
 }
 
 void feed_service::set_alarm() {
-  if (alarm_is_set_ || open_.empty())
+  if (alarm_is_set_ || (open_.empty() && !finished_))
     return;
   alarm_is_set_ = true;
-  auto first = std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  auto first = open_.empty() ? std::min(finish_at(), replica_.now() + applied_wait)
+                             : std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
   remind_(std::max<duration>(first - replica_.now(), feed_alarm_min));
 }
 
@@ -134,10 +166,14 @@ void feed_service::on_alarm() {
       answer(open, without_entries(open.reader));
     return open.deadline <= now;
   });
+  if (finished_ && finish_at() <= replica_.now())
+    std::exchange(finished_, {})({status::success, {}});
   set_alarm();
 }
 
 void feed_service::fail_all(status code, const std::string& reason) {
+  if (finished_)
+    std::exchange(finished_, {})({code, reason});
   auto why = replica_.failure().empty() ? replica_.name() + " has ended on this node" : reason;
   for (const auto& open : std::exchange(open_, {})) // the source of a merge never tells its progress again
     open.to(open.reader.has_advanced() ? open.reader.progress() : applied_page{code, {}, why});

@@ -12,8 +12,14 @@ namespace kommander {
 
 class feed_service {
 public:
-  /// Maximum number of open reads.
+  /// Maximum number of open reads. A further one ends the wait of the oldest, so no caller can keep others out.
   static constexpr std::size_t reads_max = 4096;
+
+  /// Bytes of new pages after which the other reads wait for the next read of the log.
+  static constexpr std::size_t turn_bytes_max = std::size_t{8} << 20;
+
+  /// Time after its last page in which a feed may return to a merged partition, and the time for all of them.
+  static constexpr std::chrono::seconds return_time{5}, finish_time{60};
 
   /// `remind` calls `on_alarm` after a time.
   feed_service(local_replica& replica, const machine_driver& machine, const wal_reader& reader,
@@ -24,6 +30,7 @@ public:
       remind_{std::move(remind)} {}
 
   void handle(const read_applied& request, responder<applied_page> to);
+  void handle(const finish_feeds& request, responder<operation_result> to);
 
   /// Continues the reads, if the replica has handled further entries.
   void serve();
@@ -46,18 +53,23 @@ private:
 
   [[nodiscard]] feed_view view() const;
   [[nodiscard]] applied_page without_entries(const page_reader& reader) const;
-  bool advance(open_read& open, std::span<const entry> entries = {}) const;
-  void answer(const open_read& open, applied_page page) const;
+  bool advance(open_read& open, std::optional<applied_page> page = {});
+  bool make_room();
+  void answer(const open_read& open, applied_page page);
   void read_log();
   void set_alarm();
+  [[nodiscard]] time_point finish_at() const;
 
   local_replica& replica_;
   const machine_driver& machine_;
   const wal_reader& reader_;
   std::function<void(duration)> remind_;
-  std::list<open_read> open_; ///< In the order in which they get a read of the log.
-  log_index served_;          ///< Last handled entry at the last `serve`.
-  operation_id fenced_by_;    ///< Fence at that time. 0: none.
+  std::list<open_read> open_;            ///< In the order in which they get a read of the log.
+  log_index served_;                     ///< Last handled entry at the last `serve`.
+  operation_id fenced_by_;               ///< Fence at that time. 0: none.
+  time_point needed_until_{};            ///< End of the `return_time`.
+  responder<operation_result> finished_; ///< Empty unless a merge has removed the partition.
+  time_point finish_by_{};
   bool reads_log_ = false;
   bool alarm_is_set_ = false;
 };

@@ -140,14 +140,13 @@ void machine_driver::on_apply_error(const caf::error& reason) {
     return on_ended({});
   if (auto thrown = cafx::thrown_text(reason))
     return on_thrown(*thrown);
-  auto text = text_of(reason);
-  replica_.log.error("{}: the state machine refused entries {} to {}: {}", replica_.name(),
-                     delivery.sent().front().index.value(), delivery.sent().back().index.value(), text);
-  applied all;
-  for (const auto& each : delivery.sent())
-    all.results.push_back({each.index, bytes{text}, true});
-  report_refusals(all);
-  delivery.answered(all.results);
+  // A refusal of the whole message would make replicas differ, because each has other entries in its messages.
+  if (!delivery.sent_step())
+    return on_thrown("it has answered with the error " + text_of(reason));
+  auto index = delivery.sent().front().index;
+  replica_.log.error("{}: the state machine refused entry {}: {}", replica_.name(), index.value(), text_of(reason));
+  replica_.tell(replication_error{replica_.id, index, text_of(reason)});
+  delivery.answered();
   owner_.after_delivery();
 }
 
@@ -294,7 +293,8 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
     halt_->handover = new_id();
     replica_.step(transfer_input{halt_->handover, {}});
   }
-  auto due = core.wants_state() ? core.applied_index() : core.commit_index(); // a reseed holds the entries back
+  auto has_no_work = core.wants_state() && (halt_ || !delivers_ || delivery.waiting() == 0); // a reseed holds it back
+  auto due = has_no_work ? core.applied_index() : core.commit_index();
   if (!watch_.look(core.applied_index(), due, replica_.own_time()))
     return;
   if (watch_.hangs()) {

@@ -138,7 +138,7 @@ public:
 
   /// True if a snapshot of this partition has only the library's state.
   [[nodiscard]] bool exports_alone() const noexcept {
-    return !replica_.id && (halt_ || !handles.full || !state().last_delivered());
+    return !replica_.id && (halt_ || is_distrusted || !handles.full || !state().last_delivered());
   }
 
   // -- a state machine that stops ---------------------------------------------------------------------------------
@@ -181,6 +181,11 @@ public:
     return watch_.hangs();
   }
 
+  /// True if a reseed would wait without end, because the state machine does not answer earlier messages.
+  [[nodiscard]] bool blocks_import() const {
+    return hangs() || (!delivers_ && silent_for() >= duration{replica_.core().options().snapshot_step_timeout});
+  }
+
   /// True if this leader has not yet offered its leadership to a replica that may have a working state machine.
   [[nodiscard]] bool seeks_successor() const;
 
@@ -199,6 +204,7 @@ public:
   const machine_handle& handles;
   delivery_core delivery;
   std::uint64_t state_bytes = 0;      ///< Last report of the state machine.
+  bool is_distrusted = false;         ///< True from the request of a reseed until an import. No peer gets this state.
   std::uint32_t imported_version = 0; ///< Version of a snapshot while the state machine has its last part. 0: none.
   log_index results_kept;             ///< Index of the kept state on the disk. 0: no news.
 

@@ -36,6 +36,21 @@ std::optional<entry> delivered_for(const entry& logged) {
 
 } // namespace
 
+bytes page_encoder::encode(const std::vector<entry>& entries) {
+  std::vector<log_index> indexes;
+  for (const auto& each : entries)
+    indexes.push_back(each.index);
+  auto [found, is_new] = known_.try_emplace(std::move(indexes));
+  if (is_new) {
+    std::string content;
+    for (const auto& each : entries)
+      byte_writer{content}.put(each);
+    size_ += content.size();
+    found->second = bytes{std::move(content)};
+  }
+  return found->second;
+}
+
 std::optional<applied_page> page_reader::look(const feed_view& view) {
   if (!at_.keys.is_valid() || at_.stage > cursor_stage::arriving || (at_.stage >= cursor_stage::reading && !at_.next))
     return applied_page{status::invalid_argument, {}, "the position is invalid; use one that a feed has given"};
@@ -128,22 +143,24 @@ std::vector<log_cursor> page_reader::divide(const moving_state& leaving) const {
   return all;
 }
 
-std::optional<applied_page> page_reader::take(std::span<const entry> entries, const feed_view& view) {
+std::optional<applied_page> page_reader::take(std::span<const entry> entries, const feed_view& view,
+                                              page_encoder& encoder) {
   if (!wanted(view) || entries.empty() || at_.next < entries.front().index || at_.next > entries.back().index)
     return std::nullopt;
   const auto& state = view.delivery.state();
-  std::string content;
+  std::vector<entry> content;
+  std::uint64_t weight = 0;
   applied_page page{status::success};
   for (const auto& logged : entries.subspan(distance(entries.front().index, at_.next))) {
     if (logged.index >= std::min(asked_.until, view.last + 1)
-        || (!content.empty() && content.size() + logged.weight() > asked_.bytes_max))
+        || (!content.empty() && weight + logged.weight() > std::min(asked_.bytes_max, feed_page_bytes)))
       break;
     auto may_deliver = logged.kind == entry_kind::command || logged.kind == entry_kind::decision;
     auto fate = may_deliver ? view.delivery.record().fate_of(logged.index) : entry_fate::passed;
     auto next = fate != entry_fate::passed ? delivered_for(logged) : std::nullopt;
     if (fate != entry_fate::passed && (!next || selects(*next, state))) {
       if (next && fate == entry_fate::applied)
-        byte_writer{content}.put(*next);
+        weight += content.emplace_back(std::move(*next)).weight();
       else if (content.empty())
         return lost_page("the result of " + entry_name(logged.index, view.id)
                          + " is unknown, because the state machine has restarted without durable_state::results");
@@ -165,7 +182,7 @@ std::optional<applied_page> page_reader::take(std::span<const entry> entries, co
     return look(view);
   if (page.next.empty())
     page.next = {at_};
-  page.entries = bytes{std::move(content)};
+  page.entries = encoder.encode(content);
   return page;
 }
 

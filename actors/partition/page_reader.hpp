@@ -2,6 +2,7 @@
 /// keys over to other partitions at the entry with which they leave. Pure.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,6 +20,21 @@ struct feed_view {
   log_index last;  ///< Last entry that is handled, and on this node's disk.
 };
 
+/// Encodes each selection from one read of the log once, so that many feeds of a large entry share its memory.
+class page_encoder {
+public:
+  bytes encode(const std::vector<entry>& entries);
+
+  /// Returns the bytes of all different selections.
+  [[nodiscard]] std::size_t size() const noexcept {
+    return size_;
+  }
+
+private:
+  std::map<std::vector<log_index>, bytes> known_;
+  std::size_t size_ = 0;
+};
+
 class page_reader {
 public:
   explicit page_reader(const read_applied& request) : asked_{request}, at_{request.from} {}
@@ -32,7 +48,7 @@ public:
   }
 
   /// Takes consecutive entries of the log. Returns the answer, if it is complete.
-  std::optional<applied_page> take(std::span<const entry> entries, const feed_view& view);
+  std::optional<applied_page> take(std::span<const entry> entries, const feed_view& view, page_encoder& encoder);
 
   /// True if the cursor has passed entries of other keys.
   [[nodiscard]] bool has_advanced() const noexcept {

@@ -85,6 +85,7 @@ public:
       [this](const end_copy& x) { copies_.handle(x); },
       [this](const copy_log& x) { return serve<log_part>(copies_, x); },
       [this](const read_applied& x) { return serve<applied_page>(feeds_, x); },
+      [this](const finish_feeds& x) { return serve<operation_result>(feeds_, x); },
       [this](const feed_turn&) { feeds_.on_alarm(); },
       [this](const reseed& x) { return serve<operation_result>(reseed_, x); },
     };
@@ -144,6 +145,8 @@ private:
         watch_.note_unneeded(beat->unneeded);
         reports_.note_heartbeat(*beat);
         reseed_.note_heartbeat(*beat);
+      } else if (const auto* chunk = std::get_if<snapshot_chunk>(&message.body)) {
+        reseed_.note_chunk(*chunk);
       } else if (const auto* answer = std::get_if<snapshot_reply>(&message.body)) {
         if (answer->answer == snapshot_answer::refused && core_.is_leader() && core_.needs_snapshot(message.from))
           watch_.note_problem(message.from, "it has refused the last snapshot; its own log has the reason");
@@ -200,6 +203,7 @@ private:
     compactor_.plan.look(replica_.now());
     compactor_.compact();
     reports_.report_missing();
+    snapshots_.watch_import();
     reseed_.tick();
     if (is_idle)
       release_memory();

@@ -93,6 +93,9 @@ struct ticket_alarm {};
 /// The partition's message to itself: the read of a feed may have waited for long enough.
 struct feed_turn {};
 
+/// A merge has removed the partition. The answer follows when its feeds have read the log, or their time is over.
+struct finish_feeds {};
+
 /// A snapshot may continue: it has a place at the `snapshot_gate`, or the time for its next part has come.
 struct snapshot_turn {};
 
@@ -112,7 +115,8 @@ using partition_actor =
               void(peer_suspected), void(disk_worsened), void(machine_version_rose), void(maintenance_changed),
               void(ticket_alarm), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
               void(batch_tick), state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log),
-              applied_page(read_applied), void(feed_turn), void(flush_output), operation_result(reseed)>;
+              applied_page(read_applied), void(feed_turn), operation_result(finish_feeds), void(flush_output),
+              operation_result(reseed)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -191,3 +195,4 @@ KOMMANDER_LOCAL_MESSAGE(20'397, kommander::snapshot_turn)
 KOMMANDER_LOCAL_MESSAGE(20'398, kommander::flush_output)
 KOMMANDER_LOCAL_MESSAGE(20'770, kommander::machine_version_rose)
 KOMMANDER_LOCAL_MESSAGE(20'746, kommander::feed_turn)
+KOMMANDER_LOCAL_MESSAGE(20'748, kommander::finish_feeds)

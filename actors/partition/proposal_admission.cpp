@@ -146,6 +146,8 @@ void proposal_admission::handle(const rollback_proposal& request, responder<prop
   };
   if (!has_thrown)
     return to(result_of({{}, status::success, {}, {}}));
+  if (auto changed = replica_.refuse_term(request.expected_term))
+    return replica_.refuse(to, std::move(*changed));
   if (machine_.seeks_successor()) // the removal would stop each replica that has applied the entry
     return to(refusal(status::transfer_in_progress, replica_.explain(status::transfer_in_progress)));
   replica_.log.warn("{}: removing entry {}", replica_.name(), at.value());
@@ -309,10 +311,19 @@ std::optional<propose_result> proposal_admission::answer_early(const propose& re
     return refusal(ahead->code, "not_before: " + ahead->message);
   if (auto moved = moves_.owner().refusal(request.key.hash(), request.expected_generation))
     return refusal(status::partition_moved, replica_.explain_moved(*moved, request.key.hash()));
-  // The log answers a repetition, which has no effect. A refusal would deny the effect of its first attempt.
-  if (auto changed =
-        known.what != session_table::knowledge::done ? replica_.refuse_term(request.expected_term) : std::nullopt)
-    return refusal(changed->code, std::move(changed->reason));
+  if (known.what == session_table::knowledge::done) { // the log answers it; a refusal would deny the first attempt
+    auto full = refuse_without_room();
+    return full ? std::optional{refusal(status::pending, "the request is committed, but " + full->reason)}
+                : std::nullopt;
+  }
+  if (auto changed = replica_.refuse_term(request.expected_term)) {
+    if (known.what != session_table::knowledge::expired || changed->code != status::term_changed)
+      return refusal(changed->code, std::move(changed->reason));
+    auto expired =
+      refusal(status::session_expired, "the session has no result for this request, and " + changed->reason);
+    expired.first_sequence = state.sessions().first_sequence(state.milliseconds());
+    return expired;
+  }
   if (auto refused = refuse_without_room())
     return refused;
   return request.auto_commit ? std::nullopt : refuse_undecided();

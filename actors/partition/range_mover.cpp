@@ -58,6 +58,8 @@ void range_mover::handle(const control_proposal& request, responder<control_resu
   auto term = replica_.core().current_term();
   auto id = replies_.add(replies::request_of(std::move(to), [this](const core_reply& x) { return result_of(x); }),
                          queue_cost{});
+  if (change && change->step == ownership_step::activate)
+    machine_.observe_tickets(); // so each write to the new keys is later than the entries of their former owner
   proposed_entry step{replica_.ticket_clock.issue(replica_.now()), entry_kind::control, {}, request.payload};
   if (replica_.propose({id, {std::move(step)}}) && after)
     pending_ = pending_ownership{id, term, std::move(*after)};

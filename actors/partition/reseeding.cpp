@@ -9,6 +9,12 @@ namespace {
 /// Maximum election timeouts without another leader. They leave time to lead as a last resort, and to hand over.
 constexpr int leaderless_timeouts_max = 12;
 
+/// Maximum snapshots of one reseed. It counts only after `snapshot_step_timeout`: a slow leader first sends old states.
+constexpr std::size_t reseed_sessions_max = 5;
+
+constexpr auto silent_machine_text =
+  "its state machine does not answer. Repeat the request when it does, or restart the node";
+
 } // namespace
 
 void reseeding::start() {
@@ -42,12 +48,15 @@ std::optional<operation_result> reseeding::refuse() const {
              "the cause and restart the node, or restore a backup"}};
   if (machine_.halted_by(halt_cause::ended))
     return {{status::errored, "its state machine has ended. Restart the node first"}};
+  if (machine_.blocks_import())
+    return {{status::errored, silent_machine_text}};
   return std::nullopt;
 }
 
 /// The core chooses only a successor with a working state machine.
 void reseeding::hand_over() {
   stage_ = stage::handing_over;
+  machine_.is_distrusted = true;
   auto ended = [this](const core_reply& reply) {
     if (stage_ != stage::handing_over)
       return;
@@ -66,7 +75,9 @@ void reseeding::hand_over() {
 void reseeding::ask_leader() {
   replica_.log.warn("{}: reseed; this replica applies no entries until it has the leader's state", replica_.name());
   stage_ = stage::receiving;
-  led_at_ = replica_.now();
+  machine_.is_distrusted = true;
+  led_at_ = asked_at_ = replica_.now();
+  session_ = sessions_ = 0;
   replica_.step(reseed_input{});
 }
 
@@ -92,8 +103,27 @@ void reseeding::note_written(const wal_written& written) {
 
 void reseeding::note_heartbeat(const heartbeat& beat) {
   if (stage_ == stage::receiving && beat.snapshot_required)
-    give_up(status::snapshot_required, "the leader's state machine has stopped, or exports no state. The leader's log "
-                                       "names the cause: correct it, and repeat the request");
+    give_up(status::snapshot_required,
+            "the leader's state machine has stopped, exports no state, or needs a reseed itself. The leader's log "
+            "names the cause: correct it, and repeat the request");
+}
+
+void reseeding::note_chunk(const snapshot_chunk& chunk) {
+  const auto& core = replica_.core();
+  if (stage_ != stage::receiving || chunk.offset != 0 || std::exchange(session_, chunk.session) == chunk.session)
+    return;
+  if (++sessions_ <= reseed_sessions_max || replica_.now() - asked_at_ < core.options().snapshot_step_timeout)
+    return;
+  if (auto held = core.doubts().machine_index(); held > chunk.position.index)
+    return give_up(
+      status::snapshot_required,
+      "its state machine holds entries up to " + to_string(held)
+        + ", which the leader lacks. "
+          "Stop the node, delete the state machine's data of this partition, start it, and repeat the request");
+  give_up(status::snapshot_required, std::to_string(sessions_ - 1)
+                                       + " snapshots have ended early. See the leader's log. If the log "
+                                         "grows faster than the transfer, raise snapshot_bytes_per_second or "
+                                         "log_tail_bytes_max, and repeat the request");
 }
 
 void reseeding::tick() {
@@ -104,6 +134,8 @@ void reseeding::tick() {
   if (stage_ == stage::receiving && now - led_at_ >= leaderless_timeouts_max * core.options().end_election_timeout)
     give_up(status::insufficient_voters, "no other replica leads it" + replica_.links.silent_text()
                                            + ". Start the other nodes, and repeat the request");
+  if (stage_ == stage::receiving && machine_.blocks_import())
+    give_up(status::errored, silent_machine_text);
   std::erase_if(callers_, [&](const caller& each) {
     if (each.deadline <= now)
       each.to({status::pending, "the reseed of " + replica_.name() + " continues; the status shows it until its end"});

@@ -15,7 +15,7 @@ public:
   /// Maximum number of requests that wait for the end of a reseed.
   static constexpr std::size_t callers_max = 64;
 
-  reseeding(local_replica& replica, const machine_driver& machine, replies& callers, const partition_parts& parts)
+  reseeding(local_replica& replica, machine_driver& machine, replies& callers, const partition_parts& parts)
     : replica_{replica},
       machine_{machine},
       replies_{callers},
@@ -32,7 +32,10 @@ public:
   void note_written(const wal_written& written);
   void note_heartbeat(const heartbeat& beat);
 
-  /// Answers late callers, and ends a reseed without another leader.
+  /// Ends a reseed with snapshots that begin again and again.
+  void note_chunk(const snapshot_chunk& chunk);
+
+  /// Answers late callers, and ends a reseed without another leader, or with a silent state machine.
   void tick();
 
   void answer_all(status code, const std::string& reason);
@@ -51,13 +54,16 @@ private:
   void give_up(status code, const std::string& why);
 
   local_replica& replica_;
-  const machine_driver& machine_;
+  machine_driver& machine_;
   replies& replies_;
   std::string former_failure_; ///< Empty: the old state is usable.
   stage stage_ = stage::none;
   std::vector<caller> callers_;
-  time_point led_at_{};    ///< Last time with another node as the leader.
-  write_sequence awaited_; ///< Write with the new kept state.
+  time_point led_at_{}; ///< Last time with another node as the leader.
+  time_point asked_at_{};
+  snapshot_session session_ = 0; ///< Last snapshot that has begun to arrive.
+  std::size_t sessions_ = 0;     ///< Their number in this reseed.
+  write_sequence awaited_;       ///< Write with the new kept state.
 };
 
 } // namespace kommander

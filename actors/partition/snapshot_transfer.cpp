@@ -7,6 +7,10 @@ namespace {
 /// Session of the import from a restored log.
 constexpr std::uint64_t restored_session = (std::uint64_t{1} << 62) - 1;
 
+constexpr auto distrust_text =
+  "the leader's own reseed has not ended, so it sends its state to no replica. Transfer the "
+  "leadership, and repeat that reseed. If its state is right, restart the leader's node";
+
 } // namespace
 
 snapshot_transfer::snapshot_transfer(local_replica& replica, replica_owner& owner, machine_driver& machine,
@@ -151,7 +155,7 @@ void snapshot_transfer::watch_peers() {
 }
 
 bool snapshot_transfer::withholds() const {
-  return !machine_.exports() || export_failed_
+  return !machine_.exports() || export_failed_ || (replica_.id && machine_.is_distrusted)
          || (replica_.id && machine_.halted_by(halt_cause::thrown) && !machine_.seeks_successor());
 }
 
@@ -164,6 +168,8 @@ void snapshot_transfer::describe(node_id peer, peer_status& result) const {
       || (core.snapshots_sent().session_of(peer) == 0 && core.snapshots_sent().size() >= sessions_max))
     result.problem = "its snapshot waits for others: the leader's node sends at most snapshot_sessions_max ("
                      + std::to_string(sessions_max) + ") at a time";
+  else if (replica_.id && machine_.is_distrusted)
+    result.problem = distrust_text;
   else if (!machine_.exports())
     result.problem = "it needs compacted entries, but the leader's state machine does not export its state";
   auto sent = exports_.sent_to(peer);
@@ -228,6 +234,11 @@ void snapshot_transfer::pass_on(snapshot_import::part part, std::uint64_t end) {
   machine_.ask<import_result>(machine, std::move(next), answered, refused);
 }
 
+void snapshot_transfer::watch_import() {
+  if (replica_.core().wants_state() && received_ && !given_ && machine_.blocks_import())
+    refuse_import(std::exchange(received_, std::nullopt)->session, "the state machine does not answer");
+}
+
 void snapshot_transfer::on_halt() {
   if (given_ && machine_.halted_by(halt_cause::silent))
     on_import_result({false, machine_.halted()->reason});
@@ -257,6 +268,7 @@ void snapshot_transfer::finish_import() {
   if (imports_alone_)
     machine_.tell(abort_import{replica_.id, session});
   import_.close();
+  machine_.is_distrusted = false;
   counters_.snapshots_installed.add();
   compactor_.install(std::move(state));
   copies_.pass_over(at);

@@ -29,6 +29,9 @@ public:
   /// library's state yet.
   void continue_import(bool entries_wait);
 
+  /// Refuses the last part of a reseed if it cannot reach the state machine: the log takes no entries meanwhile.
+  void watch_import();
+
   /// Returns why the last snapshot was not imported, once. Empty: none was refused.
   std::string take_refusal() {
     return std::exchange(refusal_, {});

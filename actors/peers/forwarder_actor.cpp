@@ -56,6 +56,7 @@ struct forwarded {
   std::optional<time_point> again{};       ///< Time of the next attempt.
   forwarded_reply last{status::node_is_not_leader, {}, "the partition has no known leader", {}};
   request_sender sender{};
+  bool lacks_worker = false;              ///< True after the first `no_worker`.
   time_point lost_at = time_point::max(); ///< End of the wait for the worker of a former leader.
 };
 
@@ -369,7 +370,18 @@ private:
     if (was_here)
       send_to_leader(number);
     else
-      open.again = now() + attempt_pause;
+      open.again = now() + (open.last.code == status::no_worker ? await_worker(open) : attempt_pause);
+  }
+
+  /// Returns the pause before the next attempt. The name may be wrong, so the request gets few attempts and the usual time.
+  duration await_worker(forwarded& open) {
+    auto waited = now() - (open.deadline - open.patience);
+    auto patience = std::chrono::ceil<milliseconds>(waited) + parts_.timeout;
+    if (!std::exchange(open.lacks_worker, true) && patience < open.patience) {
+      open.deadline -= open.patience - patience;
+      open.patience = patience;
+    }
+    return std::clamp<duration>(waited / 4, attempt_pause, std::chrono::seconds{1});
   }
 
   /// True if the replica on this node cannot answer a query, but its leader on another node may.

@@ -37,6 +37,8 @@ bool raft_core::is_quiet(const leader& self) const {
     const progress& peer = item.second;
     if (peer.disk_full)
       return false; // only a heartbeat shows that it has room again
+    if (peer.wants_state)
+      return false; // only a heartbeat begins its snapshot
     return peer.match() == last && peer.mode() == replication_mode::replicate && peer.commit_sent >= last
            && peer.round_heard + unanswered_rounds_max >= self.round;
   };

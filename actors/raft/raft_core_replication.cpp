@@ -202,8 +202,10 @@ void raft_core::commit_by_majority() {
   // Design rule 3: only a later entry of this term commits entries of older terms (Raft paper, section 5.4.2).
   if (reached > commit_ && log_.term_at(reached) == state_.current_term)
     advance_commit(reached);
-  if (!options_.partition)
-    send_commit_notices(*self); // at once, because other partitions start when their nodes know the partition map
+  // At once, because other partitions start when their nodes know the map, and a merge soon ends the leader of its source.
+  if (const auto* last = log_.find(commit_);
+      !options_.partition || (last != nullptr && last->kind == entry_kind::control))
+    send_commit_notices(*self);
   confirm_reads();
   if (commit_ >= self->first_of_term && !has_failed())
     configuration_committed();

@@ -11,6 +11,9 @@ namespace kommander {
 
 namespace {
 
+/// Maximum size of sessions and results in a split or merge. The first part also has decisions and data, in 5 MiB.
+constexpr std::size_t moved_sessions_bytes_max = std::size_t{3} << 20;
+
 /// Returns the answer to a request that is not applied.
 entry_outcome refusal(const entry& x, const session_table::answer& known, std::uint64_t first_sequence) {
   auto remedy = "begin a new session with the time in microseconds since 1970, now " + std::to_string(first_sequence);
@@ -39,6 +42,13 @@ entry_outcome refusal(const entry& x, const session_table::answer& known, std::u
                 + std::to_string(session_table::results_max) + "; " + remedy,
               first_sequence};
   }
+}
+
+/// Returns the time of the log that has written `library` with `encode_moving`; 0 if it is empty.
+std::uint64_t time_of_source(const bytes& library) {
+  std::uint64_t milliseconds = 0;
+  byte_reader{library}.formatted(milliseconds);
+  return std::min(milliseconds, hlc_timestamp::milliseconds_max);
 }
 
 result_table::is_needed needed_by(const session_table& sessions, const ticket_table& tickets) {
@@ -86,6 +96,8 @@ replicated_state::effect replicated_state::commit_kind(entry&& x) {
     case entry_kind::noop:
       if (x.type == close_session_type)
         sessions_.close(x.origin.client);
+      else if (x.origin.client) // a removed entry in a restored log, which never gets a result
+        results_.expect(x.time, x.origin);
       return {};
     default: return {};
   }
@@ -150,6 +162,7 @@ replicated_state::effect replicated_state::commit_ownership(entry&& x, const own
   if (!found.is_new)
     return {};
   machine_version_ = std::max(machine_version_, change.machine_version);
+  milliseconds_ = std::max(milliseconds_, time_of_source(change.library));
   auto source_end = take_over(found.library);
   if (change.step == ownership_step::activate || change.step == ownership_step::release)
     moves_.add({index_, change.what, owned_before, source_end});
@@ -173,11 +186,19 @@ void replicated_state::begin_restored_log(log_index index) noexcept {
 
 bytes replicated_state::encode_moving(const moving_state& what) const {
   std::string result;
-  auto sessions = sessions_.for_move();
   auto tickets = tickets_.moving(what);
-  auto results = results_;
-  results.trim(needed_by(sessions, tickets), result_table::moved_bytes_max);
-  byte_writer{result}.formatted(sessions, tickets, results, milliseconds_, std::max(last_change(), log_index{1}));
+  session_table sessions;
+  result_table results;
+  for (auto with_results = session_table::moved_with_results_max;; with_results /= 2) {
+    sessions = sessions_.for_move(with_results);
+    results = results_;
+    results.trim(needed_by(sessions, tickets), result_table::moved_bytes_max);
+    std::string both;
+    byte_writer{both}(sessions, results);
+    if (both.size() <= moved_sessions_bytes_max || with_results == 1)
+      break;
+  }
+  byte_writer{result}.formatted(milliseconds_, sessions, tickets, results, std::max(last_change(), log_index{1}));
   return bytes{std::move(result)};
 }
 
@@ -192,10 +213,9 @@ log_index replicated_state::take_over(const bytes& library) {
   result_table results;
   std::uint64_t milliseconds = 0;
   log_index source_end;
-  in.formatted(sessions, tickets, results, milliseconds, source_end);
+  in.formatted(milliseconds, sessions, tickets, results, source_end);
   if (!in.complete())
     return {};
-  milliseconds_ = std::max(milliseconds_, std::min(milliseconds, hlc_timestamp::milliseconds_max));
   tickets.move_deadlines(sessions.steady_time(), steady_time());
   results.complete_from(results_,
                         needed_by(sessions_, tickets_)); // both know the requests from before an earlier split

@@ -1,6 +1,7 @@
 #include "actors/replicated/result_table.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace kommander {
 
@@ -93,6 +94,9 @@ void fields(Codec& codec, proposal_record& record) {
 // -- the table --------------------------------------------------------------------------------------------------------
 
 void result_table::expect(const hlc_timestamp& ticket, const entry_origin& origin) {
+  if (auto before = records_.find(std::exchange(newest_, ticket));
+      before != records_.end() && before->first != ticket && before->second.is_plain())
+    records_.erase(before);
   ++records_.try_emplace(records_.end(), ticket, proposal_record{origin})->second.entries;
 }
 
@@ -104,7 +108,7 @@ void result_table::note(const hlc_timestamp& ticket, const payload_result* resul
   bytes_ -= record.weight();
   record.add(result);
   bytes_ += record.weight();
-  if (record.is_plain())
+  if (record.is_plain() && ticket != newest_)
     records_.erase(found);
 }
 

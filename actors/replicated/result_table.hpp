@@ -52,7 +52,7 @@ public:
   /// True if a session or a decision still has this ticket.
   using is_needed = std::function<bool(const hlc_timestamp&, const entry_origin&)>;
 
-  /// Notes a committed entry for the state machine. All entries of a proposal come before its first result.
+  /// Notes a committed entry for the state machine.
   void expect(const hlc_timestamp& ticket, const entry_origin& origin);
 
   /// Adds the result of the next entry with this ticket, if it is expected. Null: it is unknown.
@@ -96,6 +96,7 @@ private:
   void weigh() noexcept;
 
   std::map<hlc_timestamp, proposal_record> records_;
+  hlc_timestamp newest_; ///< Ticket of the last expected entry. Further entries may follow, so its record stays.
   std::size_t bytes_ = 0;
   std::size_t crowded_at_ =
     crowd_min; ///< Twice the records after the last `trim`, so that its cost per record is constant.

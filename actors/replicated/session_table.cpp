@@ -6,13 +6,6 @@
 
 namespace kommander {
 
-namespace {
-
-/// Maximum sessions with results in a move. With 64 results each, they take less than 2 MiB.
-constexpr std::size_t moved_with_results_max = 1024;
-
-} // namespace
-
 // -- requests -------------------------------------------------------------------------------------------------------
 
 /// Returns null if the session is unknown or has expired. A dated one is valid until it raises the floor.
@@ -153,9 +146,9 @@ void session_table::make_room(std::size_t with_results, client_id spared) {
 
 // -- sessions that come from another partition ----------------------------------------------------------------------
 
-session_table session_table::for_move() const {
+session_table session_table::for_move(std::size_t with_results) const {
   auto chosen = *this;
-  chosen.make_room(moved_with_results_max, {});
+  chosen.make_room(with_results, {});
   return chosen;
 }
 

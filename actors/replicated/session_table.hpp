@@ -28,6 +28,9 @@ public:
   static constexpr std::size_t results_max = 64; ///< Results per session, and maximum open requests of a client.
   static constexpr std::uint64_t expiry_milliseconds = 3'600'000; ///< Steady time without a request.
 
+  /// Maximum sessions with results in a move. With 64 results each, they take less than 2 MiB.
+  static constexpr std::size_t moved_with_results_max = 1024;
+
   /// Maximum distance of a number above all earlier ones and the log's time. So no client can use up the numbers.
   static constexpr std::uint64_t leap_max = 60'000'000;
 
@@ -97,7 +100,7 @@ public:
   void distrust_earlier(std::uint64_t milliseconds);
 
   /// Returns a copy with fewer results, which fits into the first part of a split or merge.
-  [[nodiscard]] session_table for_move() const;
+  [[nodiscard]] session_table for_move(std::size_t with_results = moved_with_results_max) const;
 
   /// Adds the sessions of a partition with keys that move here. All known requests remain known. If a client has used a
   /// number for different requests in both partitions, the answer is `expired` from then on, because a retry would be

@@ -251,6 +251,20 @@ void a_snapshot_copies_the_state(const fixture& with) {
   }
 }
 
+/// A `reseed` replaces a wrong state, which may have the index of the snapshot.
+void an_import_replaces_the_state(const fixture& with) {
+  subject one{with, 1};
+  subject other{with, 2};
+  if (!one.machine().full)
+    return;
+  one.open(first);
+  other.open(first);
+  one.apply(1, with.entries);
+  other.apply(with.entries / 2, with.entries);
+  copy_state(one, other, log_index{with.entries}, std::size_t{1} << 20);
+  expect(other.state() == one.state(), "an import has not replaced a state with the same index");
+}
+
 void an_aborted_import_has_no_effect(const fixture& with) {
   subject one{with, 1};
   if (!one.machine().full)
@@ -382,6 +396,7 @@ std::vector<machine_conformance_case> machine_conformance_cases() {
     make_case("equal entries give equal states", equal_entries_give_equal_states),
     make_case("a restart continues with the stored state", a_restart_continues),
     make_case("a snapshot copies the state at the start of its export", a_snapshot_copies_the_state),
+    make_case("an import replaces a state with the same index", an_import_replaces_the_state),
     make_case("an aborted import has no effect", an_aborted_import_has_no_effect),
     make_case("a dropped partition leaves no data", a_dropped_partition_leaves_no_data),
     make_case("keys move to another partition and back", keys_move),

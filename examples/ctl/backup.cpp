@@ -290,9 +290,11 @@ struct comparison {
   std::string text;
   bool differs = false;
   bool is_done = true;
+  std::vector<std::string> remedies = {}; ///< Commands that make the replicas equal.
 };
 
-comparison describe(partition_id id, const state_verdict& verdict, const std::string& missing) {
+comparison describe(partition_id id, const std::string& leader, const state_verdict& verdict,
+                    const std::string& missing) {
   auto name = "partition " + to_string(id);
   if (verdict.found == likeness::same)
     return {name + ": the same state on " + listed(verdict.groups.front()) + missing, false};
@@ -303,15 +305,14 @@ comparison describe(partition_id id, const state_verdict& verdict, const std::st
     return {name + ": cannot tell. The exports have different bytes (" + groups
               + "), perhaps only in their order, and the state machine sets no state_chunk::digest" + missing,
             false, false};
-  std::string remedy;
-  for (const auto& node : verdict.minority())
-    remedy += (remedy.empty() ? ". Remedy: " : "; ") + ("kommanderctl reseed " + node + " " + to_string(id));
-  if (remedy.empty())
-    remedy = ". No state has a majority: transfer the leadership to the right replica, and reseed the others";
-  return {name + ": the replicas DIFFER (" + groups + ")" + missing + remedy, true};
+  comparison result{name + ": the replicas DIFFER (" + groups + ")" + missing, true};
+  result.remedies = verdict.remedies(to_string(id), leader);
+  if (result.remedies.empty())
+    result.text += ". No state has a majority: transfer the leadership to the right replica, and reseed the others";
+  return result;
 }
 
-std::optional<comparison> compare(partition_id id, const std::vector<replica_digest>& all) {
+std::optional<comparison> compare(partition_id id, const std::string& leader, const std::vector<replica_digest>& all) {
   std::vector<state_digests> digests;
   std::string missing;
   for (const auto& [node, answer] : all) {
@@ -325,7 +326,8 @@ std::optional<comparison> compare(partition_id id, const std::vector<replica_dig
   }
   if (digests.empty())
     return comparison{"partition " + to_string(id) + " was not compared" + missing, false, false};
-  return describe(id, judge(digests), missing);
+  std::ranges::sort(digests, {}, &state_digests::node);
+  return describe(id, leader, judge(digests), missing);
 }
 
 comparison compare_replicas(session& cluster, const options& line, partition_id id,
@@ -340,7 +342,8 @@ comparison compare_replicas(session& cluster, const options& line, partition_id 
     if (status.partitions.empty())
       break;
     const auto& leader = status.partitions.front();
-    if (auto found = compare(id, digests_of(cluster, line, id, hosts, leader.commit.value() + margin)))
+    if (auto found =
+          compare(id, cluster.name_of(what.node), digests_of(cluster, line, id, hosts, leader.commit.value() + margin)))
       return *found;
     // The replicas have applied further entries in the meantime, so they must stop at a later one.
     margin = std::max(margin * 2, static_cast<std::uint64_t>(leader.load.operations_per_second) + 1);
@@ -364,10 +367,16 @@ void compare_cluster(const options& line) {
     auto found = compare_replicas(cluster, line, id, hosts);
     differs = differs || found.differs;
     is_complete = is_complete && found.is_done;
-    lines.push_back(value::object(
-      {{"partition", id.value()}, {"compared", found.is_done}, {"differs", found.differs}, {"text", found.text}}));
-    if (!line.json)
-      out.write(found.text, found.differs ? tone::bad : tone::plain);
+    lines.push_back(value::object({{"partition", id.value()},
+                                   {"compared", found.is_done},
+                                   {"differs", found.differs},
+                                   {"text", found.text},
+                                   {"remedies", value::array({found.remedies.begin(), found.remedies.end()})}}));
+    if (line.json)
+      return;
+    out.write(found.text, found.differs ? tone::bad : tone::plain);
+    for (const auto& command : found.remedies)
+      out.write("Remedy: " + command);
   };
   for (const auto& partition : map.partitions)
     if (partition.state != partition_state::removed)

@@ -29,6 +29,16 @@ struct state_verdict {
       others.insert(others.end(), groups[i].begin(), groups[i].end());
     return others.size() < groups.front().size() ? others : std::vector<std::string>{};
   }
+
+  /// Returns the commands that make the replicas equal. A reseed copies the leader's state, so a right replica leads first.
+  [[nodiscard]] std::vector<std::string> remedies(const std::string& partition, const std::string& leader) const {
+    std::vector<std::string> commands;
+    for (const auto& node : minority())
+      commands.push_back("kommanderctl reseed " + node + " " + partition);
+    if (!commands.empty() && std::ranges::count(groups.front(), leader) == 0)
+      commands.insert(commands.begin(), "kommanderctl transfer " + partition + " " + groups.front().front());
+    return commands;
+  }
 };
 
 /// Different bytes alone prove nothing, because the order of an export is free. `all` is not empty.

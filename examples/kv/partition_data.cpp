@@ -157,9 +157,12 @@ void partition_data::change(const std::string& bucket, item next, duration now) 
   else
     return;
   auto deadline = now + std::chrono::milliseconds{std::min(next.lease, lease_max)};
-  if (next.exists && next.lease > 0)
+  if (next.exists && next.lease > 0) {
     all_.put(bucket + key_of(part::lease, deadline.count(), next.key),
              item{next.key, {}, next.changed, next.lease, false});
+    if (deadline < all_.get<duration>(bucket + key_of(part::swept)).value_or(duration{}))
+      all_.put(bucket + key_of(part::swept), deadline); // a recovery that loses entries sets the steady time back
+  }
   remember(bucket + key_of(part::change, next.changed.value(), changes_++), next);
 }
 

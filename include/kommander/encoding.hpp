@@ -38,8 +38,8 @@ namespace kommander {
 /// Maximum number of structs within each other, in a value of a recursive type.
 inline constexpr std::size_t encoding_depth_max = detail::depth_max;
 
-/// Returns the bytes of `value`. Equal values have equal bytes, except for 0.0 and -0.0. Throws `std::length_error` above
-/// `encoding_depth_max`, because `decode` would refuse the bytes.
+/// Returns the bytes of `value`. Equal values have equal bytes, except for 0.0 and -0.0. Throws `std::length_error` if
+/// `decode` would refuse the bytes: above `encoding_depth_max`, or for very many large elements that are empty.
 template <detail::has_encoding T>
 bytes encode(const T& value) {
   detail::value_writer out;

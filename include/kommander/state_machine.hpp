@@ -98,7 +98,7 @@ inline constexpr auto no_queries = [](const machine_query&) -> machine_answer {
 };
 
 /// Actor of the application. It receives the next message of a partition after its answer to the last one. One actor
-/// may serve all partitions. An `error` as the answer counts for all entries of the message. Only entries of kind
+/// may serve all partitions. An `error` as the answer to entries counts as an exception, see below. Only entries of kind
 /// `command` are delivered.
 ///
 /// A start delivers entries again, and they must get the same results as before. A state machine that stores its data

@@ -27,6 +27,7 @@ int http_status_of(status code) noexcept {
     case status::term_changed:
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
+    case status::leader_in_old_term:
     case status::transfer_in_progress:
     case status::not_hosted:
     case status::restore_in_progress:

@@ -10,6 +10,6 @@ kommander_tests(cluster SOURCES replication_test.cpp proposals_test.cpp reads_te
                 tail_test.cpp traps_test.cpp counter_test.cpp waits_test.cpp workers_test.cpp flush_test.cpp following_test.cpp answers_test.cpp reseed_test.cpp versions_test.cpp
                 LINK cluster_fixture kommander kommander_linearizability)
 kommander_tests(cluster_clocks SOURCES clocks_test.cpp LINK cluster_fixture kommander)
-kommander_tests(cluster_real_time SOURCES setup_test.cpp call_test.cpp threads_test.cpp application_threads_test.cpp worker_threads_test.cpp
+kommander_tests(cluster_real_time SOURCES versions_tcp_test.cpp setup_test.cpp call_test.cpp threads_test.cpp application_threads_test.cpp worker_threads_test.cpp
                 LINK kommander cluster_fixture REAL_TIME)
 kommander_tests(cluster_node_caller SOURCES node_caller_test.cpp)

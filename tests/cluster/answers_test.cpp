@@ -191,14 +191,17 @@ CAF_TEST(a client gets each kind of result once through a failover) {
   };
   auto first = x.await(send("a")).result;
   CAF_CHECK_EQUAL(told(first), "success: a ");
-  auto mixed = send({bytes{"b"}, bytes{"forbidden"}});
   auto leader = x.leader_of(p);
-  while (x.status_of(leader).last == first.index && !mixed->done())
-    x.scheduler.run_for(1ms);
+  auto follower = x.follower();
+  x.lose<append_reply, heartbeat_reply>();
+  auto mixed = send({bytes{"b"}, bytes{"forbidden"}});
+  x.wait_until([&] { return x.status_of(follower).last > first.index; }, "a follower has the entries");
+  CAF_REQUIRE(!mixed->done());
   x.crash(leader);
+  x.lose<>();
   auto denied = x.await(mixed).result;
   CAF_CHECK(denied.code == status::refused && denied.index && denied.results.at(0).answer.view() == "a b ");
-  CAF_CHECK(!checked(*mixed->value));
+  CAF_CHECK(!checked(*mixed->value) && mixed->value->attempts > 1);
   auto lost = x.await(send(std::to_string(result_bytes_max + 1)));
   CAF_CHECK(lost.result.code == status::result_lost && lost.result.index && lost.attempts == 1);
   auto ahead = lost.result.ticket;
@@ -310,6 +313,15 @@ CAF_TEST(each request of an earlier term is refused after a failover but a repet
   for (auto number : x.both_ways())
     CAF_CHECK(codes_in(x.term(), number) == std::set{status::success});
   CAF_CHECK_EQUAL(told(x.at_leader(add_word("k", "f"))), "success: a b d e c d e f ");
+}
+
+CAF_TEST(the fence does not deny a request that its session has forgotten) {
+  answering_cluster x;
+  auto once = in_term(x.term(), numbered(add_word("k", "a"), 7));
+  CAF_CHECK_EQUAL(told(x.at_leader(once)), "success: a ");
+  CAF_CHECK(x.at_leader(close_session(p, once.client, 2)).code == status::success);
+  x.crash(x.leader_of(p));
+  CAF_CHECK(x.at_leader(once).code == status::session_expired);
 }
 
 CAF_TEST(a proposal of a deposed leader is not applied by its successor) {

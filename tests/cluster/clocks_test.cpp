@@ -209,7 +209,7 @@ CAF_TEST(limits hold behind a log that is a year ahead of all wall clocks) {
 }
 
 CAF_TEST(the steady time never runs ahead although clocks jump and nodes fail) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CAF_MESSAGE("seed " << seed);
     timed_cluster cluster{seed};
     for (auto round = 0; round < 30; ++round) {

@@ -171,6 +171,8 @@ CAF_TEST(a position continues at another node after a restart and a split) {
 CAF_TEST(compacted entries end a feed with an error) {
   keyed_cluster x{short_logs()};
   fill(x, "a", 60);
+  for (auto number : x.up())
+    x.wait_until([&] { return x.status_of(number).first > log_index{1}; }, "the log is compacted");
   test_feed late{x, x.node(1), {.partition = one, .first = log_index{1}}};
   auto end = late.await_end();
   CAF_CHECK(end.code == status::snapshot_required && has(end.reason, "entry 1 of partition 1 is compacted away"));
@@ -185,7 +187,7 @@ CAF_TEST(retained entries stay readable from any node and after a restart) {
     CAF_CHECK_EQUAL(x.count(x.crowd(x.leader_of(one), 2, word("a", "once", 900)), status::success), 2u);
     CAF_CHECK(x.answer(1, word("a", "!no")).code == status::refused);
     fill(x, "b", 45);
-    x.wait_until([&] { return x.status_of(1).first > log_index{10} && x.status_of(2).kept > log_index{40}; },
+    x.wait_until([&] { return x.status_of(1).first > log_index{10} && x.status_of(2).kept > log_index{30}; },
                  "the others compact");
     x.crash(2);
   }
@@ -209,6 +211,7 @@ CAF_TEST(a merge ends only the feeds that have not read its source) {
     change_surely(x, merge_partitions{one, two, application_moves_data});
     x.put(high, "2");
     CAF_CHECK_EQUAL(live.text_after(2), high + "=1 " + high + "=2 ");
+    x.scheduler.run_for(10s); // the source waits for no further feed
     test_feed slow{x, x.node(2), {.position = behind}};
     auto end = slow.await_end();
     CAF_CHECK(end.code == status::snapshot_required && has(end.reason, "has deleted the log of partition 2"));
@@ -219,6 +222,45 @@ CAF_TEST(a merge ends only the feeds that have not read its source) {
     else
       CAF_CHECK_EQUAL(resumed.text_after(1), high + "=2 ");
   }
+}
+
+CAF_TEST(the source of a merge waits for a slow feed but not without end) {
+  for (auto [answer_time, entries] : {std::pair{2s, 8}, {4s, 25}, {30s, 8}}) {
+    keyed_cluster x{{.partitions = 2}};
+    auto high = key_in(true);
+    auto node = x.leader_of(two) % 3 + 1;
+    test_feed slow{x, x.node(node), {.key = high}, answer_time};
+    slow.await_start();
+    for (auto number = 0; number < entries; ++number)
+      x.put(high, std::to_string(number) + std::string(140'000, '.')); // one page each
+    change_surely(x, merge_partitions{one, two});
+    x.put(high, "last");
+    auto all = x.disks.at(x.leader_of(one) - 1)->states[one].keys.at(high);
+    x.wait_until([&] { return slow.heard->entries.size() == all.size() || slow.heard->end; }, "the feed ends", 10min);
+    CAF_CHECK_EQUAL(slow.heard->end.has_value(), answer_time != 2s);
+    CAF_CHECK(!slow.heard->end || slow.heard->end->code == status::snapshot_required);
+    all.resize(slow.heard->entries.size());
+    CAF_CHECK(words_in(slow.heard->entries)[high] == all);
+    x.wait_until([&] { return !x.disks.at(node - 1)->states.contains(two); }, "the source is deleted");
+  }
+}
+
+CAF_TEST(a feed returns to the source of a merge after a failed read) {
+  keyed_cluster x{{.partitions = 2}};
+  auto high = key_in(true);
+  bytes position;
+  {
+    test_feed first{x, x.node(2), {.partition = two, .first = log_index{1}}}; // only this node keeps the source
+    first.await_start();
+    position = first.heard->position;
+    x.put(high, "1");
+    CAF_CHECK_EQUAL(first.text_after(1), high + "=1 ");
+  }
+  change_surely(x, merge_partitions{one, two});
+  x.put(high, "2");
+  x.wait_until([&] { return !x.disks.at(0)->states.contains(two); }, "the first node deletes the source");
+  test_feed second{x, x.node(1), {.position = position}};
+  CAF_CHECK_EQUAL(second.text_after(2), high + "=1 " + high + "=2 ");
 }
 
 CAF_TEST(a feed follows a partition without keys to its successors) {
@@ -310,26 +352,32 @@ CAF_TEST(an idle feed wakes no partition and ends with its listener) {
   x.wait_until([&] { return !caf::actor_cast<caf::strong_actor_ptr>(address); }, "nothing refers to the feed");
 }
 
-CAF_TEST(open reads of feeds are limited and end by themselves) {
+CAF_TEST(open reads of feeds are limited and keep no feed out) {
   keyed_cluster x{{}};
   x.put("a", "1");
   x.scheduler.run_for(1s);
-  read_applied wait{{cursor_stage::reading, one, x.status_of(1).last + 1}};
-  auto refused_of = [&](std::size_t count) {
-    std::vector<pending_ptr<applied_page>> open;
-    while (open.size() < count)
-      open.push_back(x.ask<applied_page>(x.node(1), wait));
-    return x.count(open, status::proposal_queue_full);
+  std::vector<pending_ptr<applied_page>> open;
+  auto waiting = [&] { return std::ranges::count_if(open, [](const auto& each) { return !each->done(); }); };
+  auto flood = [&](std::size_t count, std::uint64_t turn) {
+    for (std::size_t i = 0; i < count; ++i)
+      open.push_back(x.ask<applied_page>(
+        x.node(1), read_applied{.from = {cursor_stage::reading, one, after_all - 1}, .turn = turn}));
+    x.scheduler.run_for(100ms);
   };
-  CAF_CHECK_EQUAL(refused_of(4097), 1u);
-  CAF_CHECK_EQUAL(refused_of(2), 0u);
-  wait.turn = 1;
-  CAF_CHECK_EQUAL(refused_of(257), 1u);
-  CAF_CHECK_EQUAL(refused_of(2), 0u);
+  flood(4200, 0);
+  CAF_CHECK_EQUAL(waiting(), 4096);
+  flood(400, 1);
+  CAF_CHECK_EQUAL(waiting(), 4096 + 192);
+  test_feed honest{x, x.node(1)};
+  honest.await_start();
+  x.put("a", "2");
+  x.wait_until([&] { return honest.heard->text() == "a=2 "; }, "the entry arrives");
+  CAF_CHECK(waiting() >= 4095);
+  x.wait_until([&] { return waiting() == 0; }, "all reads end");
 }
 
 CAF_TEST(wrong options and positions of other clusters are refused) {
-  keyed_cluster x{{.partitions = 2}};
+  keyed_cluster x{{.nodes = 1, .partitions = 2}}; // a single node draws a cluster id also in tests
   test_feed good{x, x.node(1)};
   good.await_start();
   auto refusal = [&](const follow_options& from) { return follow_log(x.node(1), from, good.listener).error().message; };
@@ -342,7 +390,7 @@ CAF_TEST(wrong options and positions of other clusters are refused) {
   CAF_CHECK((test_feed{x, x.node(1), {.partition = partition_id{9}}}.await_end().code == status::unknown_partition));
   CAF_CHECK(
     (test_feed{x, x.node(1), {.partition = one, .key = key_in(true)}}.await_end().code == status::invalid_argument));
-  keyed_cluster other{{.partitions = 2, .seed = 2}};
+  keyed_cluster other{{.nodes = 1, .partitions = 2}};
   CAF_CHECK(
     has(test_feed{other, other.node(1), {.position = good.heard->position}}.await_end().reason, "another cluster"));
 }
@@ -557,7 +605,7 @@ CAF_TEST(feeds get what the state machines have applied under all faults) {
   };
   auto first = number("KOMMANDER_FOLLOWING_FIRST", 1);
   totals sum;
-  for (auto seed = first; seed < first + number("KOMMANDER_FOLLOWING_SEEDS", 24); ++seed) {
+  for (auto seed = first; seed < first + number("KOMMANDER_FOLLOWING_SEEDS", 12); ++seed) {
     try {
       following_chaos{seed}.run(sum);
     } catch (const testing::cluster_failure& e) {

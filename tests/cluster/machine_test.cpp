@@ -57,7 +57,7 @@ CAF_TEST(an entry that the state machine refuses is reported and delivery contin
   CAF_CHECK_EQUAL(count(events, "replication_error"), 1u);
 }
 
-CAF_TEST(an error for a message counts for each of its entries and delivery continues) {
+CAF_TEST(an error for a message stops the state machine because other replicas have other messages) {
   cluster_options options;
   options.hooks.fail = [](const entry& first) -> std::optional<caf::error> {
     if (first.payload.view() == "bad")
@@ -67,12 +67,12 @@ CAF_TEST(an error for a message counts for each of its entries and delivery cont
   virtual_cluster cluster{options};
   cluster.start_all();
   auto events = cluster.listen(3);
-  CAF_CHECK(send(cluster, {"bad", "x"}).code == status::refused);
-  cluster.propose_surely(p, "after");
-  cluster.check_replicas();
-  CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 1u);
-  CAF_CHECK_EQUAL(count(events, "replication_error"), 2u);
-  CAF_CHECK_EQUAL(count(events, "the store is closed"), 2u);
+  auto answer = send(cluster, {"bad", "x"});
+  CAF_CHECK(answer.code == status::pending && answer.reason.find("the store is closed") != std::string::npos);
+  CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "partition_failed 1") > 0; }, 1min));
+  CAF_CHECK(send(cluster, {"after"}).code != status::success);
+  CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 0u);
+  CAF_CHECK_EQUAL(count(events, "replication_error"), 1u);
 }
 
 CAF_TEST(a state machine that throws stops only its partition on its node) {

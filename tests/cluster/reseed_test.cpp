@@ -36,6 +36,7 @@ bool ends_with(const operation_result& answer, status code, const std::string& w
 /// Returns a follower with a failed replica, because its state machine has lost compacted entries.
 std::size_t with_lost_state(vault_cluster& x) {
   x.propose(60);
+  x.check();
   auto victim = x.follower();
   x.crash(victim);
   x.disks[victim - 1]->states.erase(p);
@@ -76,6 +77,7 @@ CAF_TEST(a quiescent partition wakes for a reseed and rests again) {
   spoil(x, victim);
   CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
   CAF_CHECK(x.wait_for(rests));
+  x.propose(1);
   x.check();
 }
 
@@ -87,6 +89,7 @@ CAF_TEST(a leader hands over before its reseed) {
   CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
   CAF_CHECK_NOT_EQUAL(x.leader_of(p), victim);
   CAF_CHECK(!is_spoiled(x, victim));
+  x.propose(1);
   x.check();
 }
 
@@ -111,6 +114,7 @@ CAF_TEST(a replica in a reseed counts for the majority and answers no query) {
   CAF_CHECK_EQUAL(x.count(open, status::proposal_queue_full), 1u);
   CAF_CHECK_EQUAL(x.watches[victim - 1]->imports, 1u);
   x.start_all();
+  x.propose(1);
   x.check();
 }
 
@@ -188,6 +192,68 @@ CAF_TEST(a reseed without a source is refused and the replica continues with its
   x.scheduler.run_for(1s);
   CAF_CHECK(ends_with(x.answer(leader, reseed{p}), status::insufficient_voters, "no other healthy replica"));
   CAF_CHECK(x.call(leader, propose{p, "put", "after"}));
+}
+
+CAF_TEST(a state machine that hangs ends the reseed and its replica goes on to store entries) {
+  vault_cluster x;
+  x.propose(3);
+  x.check();
+  auto victim = x.follower();
+  x.watches[victim - 1]->apply_time = 60s;
+  x.propose(1);
+  x.scheduler.run_for(500ms);
+  x.watches[victim - 1]->apply_time = 0s;
+  CAF_CHECK(
+    ends_with(x.answer(victim, reseed{p, 30s}), status::snapshot_required, "does not answer")); // at the last part
+  CAF_CHECK(ends_with(x.answer(victim, reseed{p, 1s}), status::errored, "does not answer"));
+  CAF_CHECK(x.status_of(victim).load.machine_stalled);
+  auto leader = x.leader_of(p);
+  x.crash(6 - leader - victim);
+  CAF_CHECK(x.call(leader, propose{p, "put", "with the hanging replica"}));
+  x.scheduler.run_for(60s);
+  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::success));
+}
+
+CAF_TEST(a failed replica with a state machine that never reports its state fails again) {
+  vault_cluster x;
+  auto victim = with_lost_state(x);
+  x.watches[victim - 1]->start_time = 60s;
+  auto answer = x.answer(victim, reseed{p, 30s});
+  CAF_CHECK(answer.code != status::success && answer.code != status::pending);
+  CAF_CHECK(x.status_of(victim).role == raft_role::failed);
+  x.scheduler.run_for(60s);
+}
+
+CAF_TEST(a state machine beyond the log of the leader ends the reseed with the remedy) {
+  vault_cluster x;
+  x.propose(3);
+  x.check();
+  auto victim = x.follower();
+  x.crash(victim);
+  x.disks[victim - 1]->states[p].index = log_index{1000};
+  CAF_REQUIRE(x.start(victim).ok());
+  x.scheduler.run_for(2s);
+  CAF_CHECK(ends_with(x.answer(victim, reseed{p}), status::snapshot_required, "entries up to 1000"));
+}
+
+CAF_TEST(a replica with a refused reseed gives its state to no other replica) {
+  vault_cluster x;
+  auto behind = x.left_behind();
+  auto wrong = x.leader_of(p);
+  spoil(x, wrong);
+  x.crash(6 - behind - wrong);
+  CAF_CHECK(x.answer(wrong, reseed{p}).code != status::success);
+  x.heal();
+  CAF_CHECK(x.wait_for([&] { return x.peer_of(wrong, behind).problem.find("own reseed") != std::string::npos; }));
+  CAF_CHECK(ends_with(x.answer(behind, reseed{p}), status::snapshot_required, "needs a reseed itself"));
+  x.scheduler.run_for(10s);
+  CAF_CHECK_EQUAL(x.watches[behind - 1]->imports, 0u);
+  x.start_all();
+  x.scheduler.run_for(2s);
+  CAF_CHECK(ends_with(x.answer(wrong, reseed{p}), status::success));
+  x.propose(1);
+  x.check();
+  CAF_CHECK(!is_spoiled(x, behind));
 }
 
 CAF_TEST(reseeds of all replicas at once lose no state) {

@@ -17,6 +17,7 @@ namespace {
 struct life {
   std::size_t node = 0;
   worker_context here;
+  caf::actor actor;
   bool runs = true;
   std::size_t beside = 0; ///< Other workers that ran on this node at its start.
 };
@@ -31,11 +32,15 @@ struct record {
   bool ignores_exit = false;
 };
 
-/// The payload selects the behavior. Other payloads are the answer.
+/// The payload selects the behavior. Other payloads are the answer. A `bool` makes it answer the held tasks.
 caf::behavior probe(caf::event_based_actor* self, const worker_context& here, record* seen) {
   if (seen->ignores_exit)
     self->set_exit_handler([](caf::exit_msg&) {});
-  return {[=](const worker_task& task) -> caf::result<worker_answer> {
+  auto answer_held = [=](bool) {
+    for (auto& promise : std::exchange(seen->held, {}))
+      promise.deliver(worker_answer{});
+  };
+  auto work = [=](const worker_task& task) -> caf::result<worker_answer> {
     std::string what{task.payload.view().substr(0, 20)};
     ++seen->tasks[what];
     seen->misdirected += task.key && !here.serves(task.key) ? 1 : 0;
@@ -57,7 +62,8 @@ caf::behavior probe(caf::event_based_actor* self, const worker_context& here, re
       return worker_answer{task.payload};
     seen->held.push_back(self->make_response_promise());
     return caf::delegated<worker_answer>{};
-  }};
+  };
+  return {work, answer_held};
 }
 
 /// Throws at the entry "poison".
@@ -83,7 +89,7 @@ struct workshop : record, test_cluster {
     for (auto number : up())
       crash(number);
     for (auto& each : lives)
-      each.here = {};
+      each = {};
     held.clear();
   }
 
@@ -100,7 +106,7 @@ struct workshop : record, test_cluster {
         throw std::runtime_error{"no parts"};
       auto beside = std::ranges::count_if(running(here.partition), [=](auto* each) { return each->node == number; });
       auto worker = on.spawn(probe, here, static_cast<record*>(this));
-      auto& own = lives.emplace_back(life{number, here, true, static_cast<std::size_t>(beside)});
+      auto& own = lives.emplace_back(life{number, here, worker, true, static_cast<std::size_t>(beside)});
       worker->attach_functor([&own] { own.runs = false; });
       return worker;
     };
@@ -233,6 +239,9 @@ CAF_TEST(a worker that ends normally returns only in the next term) {
   CAF_CHECK(x.task(first.node, "finish").code == status::success);
   auto asked = x.task(first.node, "hello");
   CAF_CHECK(asked.code == status::no_worker && contains(asked.reason, "has ended normally"));
+  auto patient =
+    x.answer(first.node, worker_request{.partition = p, .name = "probe", .timeout = std::chrono::hours{24}});
+  CAF_CHECK(patient.code == status::no_worker); // the kit waits for ten minutes
   CAF_CHECK(x.running().empty() && x.findings().empty());
   CAF_REQUIRE(x.call(first.node, step_down{p}));
   CAF_CHECK(x.task(first.node, "hello").code == status::success);
@@ -356,8 +365,7 @@ CAF_TEST(a worker that does not answer has a bounded mailbox) {
   CAF_CHECK_EQUAL(x.count(open, status::proposal_timeout), worker_tasks_max);
   CAF_CHECK(x.task(1, "hello").code == status::proposal_queue_full);
   CAF_CHECK(contains(x.findings(), "has not answered a request"));
-  for (auto& promise : std::exchange(x.held, {}))
-    promise.deliver(worker_answer{});
+  caf::anon_send(x.only().actor, true);
   x.scheduler.settle();
   CAF_CHECK(x.task(1, "hello").code == status::success && x.findings().empty());
   auto large = x.crowd(1, 17, worker_request{p, "probe", bytes{"hold" + std::string((1 << 20) - 4, 'x')}});

@@ -54,7 +54,7 @@ void disk_image::apply(const disk_write& write) {
   log.insert(log.end(), x.entries.begin(), x.entries.end());
   if (x.commit)
     commit = x.commit;
-  if (x.kept)
+  if (x.kept && (!kept || kept->index <= x.kept->index)) // `keep` overtakes writes, which the real writer does not
     kept = x.kept;
   ++writes;
 }

@@ -111,7 +111,7 @@ bool sim_node::store_part(replica& x, snapshot_job& job, std::uint64_t tick) {
     job.due = disk_.due(tick, 10 * context_.settings.disk_latency_max);
     return false;
   }
-  if (!x.applies.empty())
+  if (!x.applies.empty() || (elastic_ && elastic_->replica(x.partition).is_too_old())) // a real one has stopped
     return false;
   if (elastic_ && !elastic_->replica(x.partition).settle()
       && elastic_->replica(x.partition).handled() < x.core->applied_index())

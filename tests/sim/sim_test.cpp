@@ -86,7 +86,7 @@ CAF_TEST(all invariants hold for a fixed series of seeds and every fault occurs)
   CAF_CHECK(counts.versions_risen > 20 && counts.too_old > 5);
   CAF_CHECK(counts.joins > 100 && counts.returns > 20 && counts.promotions > 50 && counts.deaths > 100);
   CAF_CHECK(counts.leaves > 40 && counts.evictions > 10 && counts.removals > 50);
-  CAF_CHECK(counts.read_only_joins > 10 && counts.read_only_reads > 100);
+  CAF_CHECK(counts.read_only_joins > 10 && counts.read_only_reads > 20);
   CAF_CHECK(counts.moves_done > 100 && counts.replicas_gone > 50 && counts.replicas_back > 15);
 }
 

@@ -44,7 +44,7 @@ std::string body_text(const heartbeat& x) {
 std::string body_text(const heartbeat_reply& x) {
   return "heartbeat reply " + std::to_string(x.round) + (x.quiesced ? ", quiesced" : "")
          + (x.saturated ? ", saturated" : "") + (x.quarantined ? ", quarantined" : "")
-         + (x.machine_hangs ? ", machine hangs" : "");
+         + (x.machine_hangs ? ", machine hangs" : "") + (x.wants_state ? ", wants the state" : "");
 }
 
 std::string body_text(const timeout_now&) {

@@ -10,10 +10,23 @@
 > hold writes 3
 > reseed 3
 > quietly run 200
+    3 imports 2/1: "ab"
 > crash 3
 > restart 3
+  3 is follower term=1 vote=1
 > state 3
+  3 is follower term=1 vote=1 last=2/1 durable=2 commit=1 applied=2
 > log 3
+  3 has 1/1 noop, 2/1 ab
 > quietly release writes 3
 > silently propose 1 cd
 > quietly run 300
+    3 is follower term=1 vote=1 leader=1
+    3 commits 2
+    1 commits 3
+    1 applies [3/1 cd]
+    1 answers p2: success index=3
+    2 commits 3
+    2 applies [3/1 cd]
+    3 commits 3
+    3 applies [3/1 cd]

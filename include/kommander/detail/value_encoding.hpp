@@ -1,6 +1,7 @@
 /// Templates and macros behind kommander/encoding.hpp. include/reference/encoding.md defines the bytes, which never change.
 #pragma once
 
+#include <algorithm>
 #include <bit>
 #include <chrono>
 #include <cstdint>
@@ -108,6 +109,43 @@ std::size_t count_fields(const T& value) {
   return count;
 }
 
+// -- memory ---------------------------------------------------------------------------------------------------------
+
+template <class T>
+std::uint64_t nominal_size();
+
+template <class... Ts>
+std::uint64_t largest_nominal_size(std::type_identity<std::variant<Ts...>>) {
+  return std::max({detail::nominal_size<std::remove_const_t<Ts>>()...});
+}
+
+/// Returns about `sizeof(T)`, but the same number with each compiler. So all replicas refuse the same data.
+template <class T>
+std::uint64_t nominal_size() {
+  if constexpr (has_fields<T>) {
+    static const auto size = [] {
+      std::uint64_t sum = 0;
+      auto add = [&sum]<class Field>(const char*, const Field&) { sum += detail::nominal_size<Field>(); };
+      const T sample{};
+      kommander_fields(fields_of<T>{}, sample, add);
+      return sum;
+    }();
+    return size;
+  } else if constexpr (is_instance<T, std::optional>) {
+    return 8 + detail::nominal_size<typename T::value_type>();
+  } else if constexpr (is_instance<T, std::pair>) {
+    return detail::nominal_size<std::remove_const_t<typename T::first_type>>()
+           + detail::nominal_size<typename T::second_type>();
+  } else if constexpr (is_instance<T, std::variant>) {
+    return 8 + detail::largest_nominal_size(std::type_identity<T>{});
+  } else {
+    return requires(const T& value) {
+      value.size();
+    }
+    ? 32 : 8;
+  }
+}
+
 // -- writing --------------------------------------------------------------------------------------------------------
 
 class value_writer {
@@ -122,12 +160,15 @@ public:
     --depth_;
   }
 
-  bytes finish() {
-    return bytes{std::move(out_)};
-  }
+  /// Writes the number of elements of a container. `size`: their `nominal_size`.
+  void put_count(std::size_t count, std::uint64_t size);
+
+  /// Throws if a reader would refuse the memory of the elements.
+  bytes finish();
 
 private:
   std::string out_;
+  std::uint64_t memory_ = 0; ///< Nominal size of all elements.
   std::size_t depth_ = 0;
 };
 
@@ -172,7 +213,7 @@ void put_value(value_writer& out, const T& value) {
     out.put_unsigned(value.index());
     std::visit([&out](const auto& content) { detail::put_value(out, content); }, value);
   } else {
-    out.put_unsigned(value.size());
+    out.put_count(value.size(), detail::nominal_size<typename T::value_type>());
     for (const auto& element : value)
       detail::put_value<typename T::value_type>(out, element);
   }
@@ -200,6 +241,9 @@ public:
   /// Returns a number of elements, fields or bytes. Each of them takes at least one byte of the remaining data.
   std::size_t get_count();
 
+  /// The same for the elements of a container, if the limit of memory allows them. `size`: their `nominal_size`.
+  std::size_t get_count(std::uint64_t size);
+
   /// Returns the number of fields in the data, and changes `at`.
   std::size_t begin_struct(const char* type);
 
@@ -222,6 +266,7 @@ private:
 
   std::string_view rest_;
   std::size_t size_;
+  std::uint64_t memory_ = 0; ///< Nominal size of all elements.
   std::optional<failure> error_;
 };
 
@@ -255,7 +300,7 @@ void get_variant(value_reader& in, T& value, std::index_sequence<Indexes...>) {
 template <class T>
 void get_elements(value_reader& in, T& value) {
   value.clear();
-  for (auto count = in.get_count(); count > 0 && in.ok(); --count) {
+  for (auto count = in.get_count(detail::nominal_size<typename T::value_type>()); count > 0 && in.ok(); --count) {
     if constexpr (std::is_same_v<typename T::value_type, bool> && is_instance<T, std::vector>) {
       value.push_back(in.get_unsigned(1) != 0);
     } else if constexpr (is_instance<T, std::vector>) {

@@ -83,6 +83,10 @@ CAF_TEST(the order of an export alone makes no replicas different) {
     CAF_CHECK(each.found == likeness::different);
     CAF_CHECK(each.minority() == second);
   }
+  const std::vector<std::string> commands{"kommanderctl transfer 7 n1", "kommanderctl reseed n4 7",
+                                          "kommanderctl reseed n5 7"};
+  CAF_CHECK(verdict("lllll", "abcde", "11123").remedies("7", "n5") == commands);
+  CAF_CHECK(std::ranges::equal(verdict("lllll", "abcde", "11123").remedies("7", "n2"), std::span{commands}.subspan(1)));
   CAF_CHECK(verdict("lll", "abc", "789").minority().empty());
   CAF_CHECK(verdict("ll", "ab", "78").minority().empty());
 }

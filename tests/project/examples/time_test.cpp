@@ -1,4 +1,4 @@
-/// The examples of time.md and encoding.md in include/reference/, on three nodes with a failover.
+/// The examples of include/reference/time.md and include/reference/encoding.md, on three nodes with a failover.
 #define CAF_SUITE time_examples
 #include <caf/test/unit_test.hpp>
 

@@ -23,16 +23,16 @@ struct post_office {
   }
 
   void start_workers(const raft_actor& node) {
-    auto send_mail = [this](const std::string& id, std::string_view text) {
+    auto post = [this](const std::string& id, std::string_view text) {
       mails += text == "Hello" ? 1 : 1000;
       received.insert(id);
     };
-    nodes.require(start_mailers(node, send_mail) && start_greeters(node), "the workers are registered");
+    nodes.require(start_mailers(node, post) && start_greeters(node), "the workers are registered");
   }
 
   void order(int count) {
     for (auto i = 0; i < count; ++i)
-      CAF_REQUIRE(nodes.call(nodes.up().front(), order_mail("order-" + std::to_string(++orders), "Hello")));
+      CAF_REQUIRE(nodes.call(nodes.up().front(), mail_order("order-" + std::to_string(++orders), "Hello")));
   }
 
   void await_mails(std::size_t count) {

@@ -206,6 +206,9 @@ void elastic_host::drive_member(time_point now) {
     asked_at_.reset();
     member_->tick(owner_.now());
     member_->answered(std::get<control_result>(y));
+    // As the member actor. In seeds without upgrades, the last voter repeats its request, as an operator may.
+    if (context_.settings.upgrades > 0 && std::get<control_result>(y).code == status::insufficient_voters)
+      member_->stay();
   };
   if (auto contact = next_contact())
     ask(member_request{encode(map_command{*x})}, answered, contact);

@@ -38,13 +38,12 @@ log_index elastic_replica::start(const recovered_partition& recovered, const par
   if (!state || state->index() != kept || recovered.boundary.index > kept)
     throw violation{"node " + to_string(node_) + ": what is kept beside the log of partition " + to_string(partition_)
                     + " is not enough to go on"};
-  machine_version_ = machine_version;
+  version_.newest = machine_version;
   delivery_.emplace(std::move(*state), recovered.commit, log_index{},
                     machine_version + (seeded("older-machine-applies") ? 1 : 0));
   machine_ = keyed_machine{birth};
   results_ = durable_ ? durable_->results : stored_results{};
   pushed_ = {};
-  kept_ = kept;
   facts_.results_may_be_lost = facts_.results_may_be_lost || results_.after > kept;
   if (durable_) {
     machine_.decode(durable_->machine);
@@ -101,16 +100,16 @@ void elastic_replica::hand_over() {
   batch_due_ = owner_.apply_due();
   auto version = seeded("version-is-that-of-the-commit") ? state().machine_version() : batch_->version;
   for (const auto& x : batch_->entries)
-    facts_.delivers(partition_, x, version, machine_version_);
+    facts_.delivers(partition_, x, version, version_.newest);
 }
 
 void elastic_replica::raise_version(std::uint32_t version) {
-  if (!delivery_ || version > machine_version_ || !state().takes_version(version) || !core().is_ready()
-      || callers_.contains(raise_))
+  if (!delivery_ || version > version_.newest || !state().takes_version(version) || !core().is_ready()
+      || callers_.contains(version_.raise))
     return;
-  raise_ = owner_.propose(
+  version_.raise = owner_.propose(
     partition_, {owner_.stamp(state().milliseconds()), entry_kind::control, {}, encode(version_raise{version}), {}});
-  callers_.emplace(raise_, [](const core_reply&) {});
+  callers_.emplace(version_.raise, [](const core_reply&) {});
 }
 
 void elastic_replica::carry_out(const entry& x, std::vector<entry_result>& results) {
@@ -134,7 +133,7 @@ void elastic_replica::end_batch() {
   for (const auto& x : batch_->entries)
     carry_out(x, results);
   batch_.reset();
-  results_.add(results, kept_);
+  results_.add(results, {});
   delivery_->answered(results);
   handled_more();
 }
@@ -188,7 +187,7 @@ log_index elastic_replica::compact(log_index durable, random_source& random) {
     durable_ = captures_[machine];
   auto index = x.index;
   owner_.keep(partition_, {index, state().with_results(x.library)});
-  kept_ = index;
+  results_.add({}, index);
   captures_.erase(captures_.begin(), captures_.begin() + static_cast<std::ptrdiff_t>(library));
   return index;
 }

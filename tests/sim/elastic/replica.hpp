@@ -189,6 +189,10 @@ public:
     return delivery_.has_value();
   }
 
+  [[nodiscard]] bool is_too_old() const noexcept {
+    return delivery_->is_too_old();
+  }
+
   [[nodiscard]] bool rests() const noexcept {
     return delivery_ && delivery_->rests();
   }
@@ -202,6 +206,11 @@ private:
     bytes library;
     std::string machine;
     stored_results results = {};
+  };
+
+  struct own_version {
+    std::uint32_t newest = 1; ///< Version of the state machine.
+    proposal_id raise;        ///< Last proposal of a `version_raise`.
   };
 
   struct pending_ownership {
@@ -256,11 +265,9 @@ private:
   keyed_machine machine_{partition_info{}};
   stored_results results_; ///< Part of the application's state.
   capture pushed_;         ///< The library's state after the last committed entries, before their results.
-  log_index kept_;
   std::optional<delivery_batch> batch_;
   std::uint64_t batch_due_ = 0;
-  std::uint32_t machine_version_ = 1;
-  proposal_id raise_; ///< Last proposal of a `version_raise`.
+  own_version version_;
   std::map<proposal_id, reply_callback> callers_;
   std::optional<pending_ownership> pending_, next_pending_;
   std::vector<waiting_export> waiting_exports_;

@@ -65,9 +65,13 @@ import_result put(vault_disk& disk, vault_watch& watch, vault_memory& memory, co
 full_state_machine::behavior_type vault(full_state_machine::stateful_pointer<vault_memory> self,
                                         std::shared_ptr<vault_disk> disk, std::shared_ptr<vault_watch> watch) {
   return {
-    [=](const apply_entries& x) { return take(*disk, *watch, x.partition, x.entries); },
-    [=](const get_durable_index& x) {
-      return durable_state{.index = disk->states[x.partition].index, .results = stored_results{}};
+    [=](const apply_entries& x) -> caf::result<applied> {
+      auto done = take(*disk, *watch, x.partition, x.entries);
+      return watch->apply_time.count() == 0 ? done : answer_after(self, watch->apply_time, done);
+    },
+    [=](const get_durable_index& x) -> caf::result<durable_state> {
+      durable_state held{.index = disk->states[x.partition].index, .results = stored_results{}};
+      return watch->start_time.count() == 0 ? held : answer_after(self, watch->start_time, held);
     },
     no_queries,
     [=](const drop_partition& x) { disk->states.erase(x.partition); },

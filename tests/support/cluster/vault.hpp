@@ -35,6 +35,8 @@ struct vault_watch {
   std::size_t imports = 0;                  ///< Installed states.
   std::size_t open_exports = 0;             ///< Open sessions.
   std::vector<std::uint64_t> applied;       ///< Indexes in order of arrival.
+  std::chrono::milliseconds apply_time{0};  ///< Time until the answer for entries.
+  std::chrono::milliseconds start_time{0};  ///< Time until the answer with the durable index.
 };
 
 inline void add_to(vault_disk::state& x, const kommander::entry& e) {

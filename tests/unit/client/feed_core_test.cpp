@@ -90,6 +90,10 @@ CAF_TEST(neighbours in one partition become one cursor) {
 CAF_TEST(an idle cursor asks another replica and takes only the first page) {
   staged_feed x{{at(1, 5)}};
   x.answer(x.read(), page_to({at(1, 5)}, false));
+  CAF_CHECK(x.core.take_reads(x.now).empty()); // an early answer causes a pause
+  auto patient = x.read();
+  x.now += applied_wait;
+  x.answer(patient, page_to({at(1, 5)}, false));
   CAF_CHECK(!x.core.take_batch());
   auto both = x.reads();
   CAF_REQUIRE(both.size() == 2 && both[0].what.waits && !both[1].what.waits);

@@ -141,8 +141,9 @@ CAF_TEST(data of a newer release differ from damaged data) {
   CAF_CHECK(decode<std::variant<bool>>(encode(std::variant<bool, nothing>{nothing{}})).error().code
             == status::unknown_fields);
   CAF_CHECK(status_of<old_line>("02 01 61") == status::invalid_argument); // the second field is missing
+  auto damaged = decode<old_order>(from_hex("02 00 02"));
   CAF_CHECK_EQUAL(
-    decode<old_order>(from_hex("02 00 02")).error().message,
+    damaged.error().message,
     "cannot decode old_order.is_paid at byte 2: the number 2 is above 1; the data are damaged, or of another type");
 }
 
@@ -180,6 +181,22 @@ CAF_TEST(the depth has the same limit in both directions) {
   for (auto i = 0; i < 500'000; ++i)
     endless.append("\x02\x00\x01", 3);
   CAF_CHECK(decode<branch>(endless).error().message.find("64 structs") != std::string::npos);
+}
+
+CAF_TEST(few bytes cannot stand for much memory) {
+  auto with_defaults = [](std::size_t count) { return encode(std::vector<nothing>(count)); };
+  CAF_CHECK_EQUAL(detail::nominal_size<specimen>(), 280u);
+  CAF_CHECK(decode<std::vector<specimen>>(with_defaults(1000)).ok());
+  auto refused = decode<std::vector<specimen>>(with_defaults(300'000));
+  CAF_CHECK(refused.error().code == status::invalid_argument);
+  CAF_CHECK(refused.error().message.find("need 84000000 bytes of memory") != std::string::npos);
+  auto has_thrown = false;
+  try {
+    encode(std::vector<std::optional<specimen>>(300'000));
+  } catch (const std::length_error&) {
+    has_thrown = true;
+  }
+  CAF_CHECK(has_thrown);
 }
 
 CAF_TEST(changed bytes give an error or a value that can be encoded) {

@@ -187,6 +187,17 @@ CAF_TEST(a lease keeps its remaining time when its key moves to a partition with
   }
 }
 
+CAF_TEST(a lease ends after a recovery has set the steady time back) {
+  machine_fixture x;
+  x.apply(900, kv::transaction{}.put("a/old", "eve", 1ms));
+  x.apply(1000, kv::transaction{}.put("a/1", "x"));
+  x.apply(500, kv::transaction{}.put("a/lock", "ann", 100ms));
+  x.apply(600, kv::transaction{}.put("a/1", "x"));
+  CAF_CHECK(x.get("a/lock").exists);
+  x.apply(601, kv::transaction{}.put("a/1", "x"));
+  CAF_CHECK(!x.get("a/lock").exists);
+}
+
 CAF_TEST(a jump of the tickets ends no lease) {
   machine_fixture x;
   x.apply(1000, kv::transaction{}.put("a/lock", "ann", 20s));

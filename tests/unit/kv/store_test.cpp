@@ -259,3 +259,23 @@ CAF_TEST(a lock keeps its time in a merge of an old and a young partition) {
     }
   }
 }
+
+CAF_TEST(keys carry their time to a partition on another node) {
+  store_cluster x{{.partitions = 2, .adjust = [](raft_config& config) { config.replication_factor = 1; }}};
+  partition_id source{x.leader_of(one) != x.leader_of(system_partition) ? 1u : 2u};
+  partition_id target{3 - source.value()};
+  std::string key = "f/a";
+  for (auto map = x.call(1, get_partition_map{}).value(); map.route(route_key(key))->id != source;)
+    key.insert(0, "f");
+  auto write = [&] {
+    auto work = encode(kv::transaction{}.put(key, "x"));
+    return x.call(1, propose{.type = kv::transaction_type, .payloads = work, .key = key}).value().ticket;
+  };
+  auto clock = x.call(x.leader_of(source), get_clock{}).value();
+  check(clock.advance({clock.now().time + (std::uint64_t{3'000'000} << hlc_timestamp::counter_bits), 0}));
+  auto before = write();
+  CAF_CHECK(x.call(x.leader_of(target), get_clock{})->now() < before);
+  CAF_CHECK(x.call(x.leader_of(system_partition), get_clock{})->now() < before); // so partition 0 cannot carry the time
+  check(x.call(1, merge_partitions(target, source)));
+  CAF_CHECK(write() > before);
+}

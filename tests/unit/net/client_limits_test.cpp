@@ -121,7 +121,7 @@ CAF_TEST(an answer above sixteen mebibytes ends the connection and the client co
   auto remote = connect(client.system, server.where, patience).value();
   caf::scoped_actor self{client.system};
   propose_batch batch{{},
-                      {100'000, {"t", bytes{"x"}}}}; // each entry gets the refusal of a request without a destination
+                      {140'000, {"t", bytes{"x"}}}}; // each entry gets the refusal of a request without a destination
   self->request(remote, caf::infinite, batch);
   CAF_CHECK(eventually([&] { return net::state_of(client.system)->counters.broken_packets == 1u; }));
   batch.entries.assign(100, {.type = "t", .payload = bytes{"x"}, .key = "t"});
@@ -145,7 +145,8 @@ CAF_TEST(keys and terms and results pass the client port) {
   auto is_fenced = [&](auto request) {
     request.partition = first;
     request.expected_term = raft_term{99};
-    return call(remote, request).error().code == status::term_changed;
+    request.forward = false; // or the node would wait for a leader of that term
+    return call(remote, request).error().code == status::leader_in_old_term;
   };
   CAF_CHECK((is_fenced(propose{.payloads = "a", .key = "k"})));
   CAF_CHECK((is_fenced(propose_batch{.entries = {{.type = "t", .payload = bytes{"a"}, .key = "k"}}})));

@@ -50,15 +50,16 @@ struct logged_replica {
     commit(encode(change), any_key, entry_kind::control);
   }
 
-  applied_page read(const read_applied& request) const {
+  applied_page read(const read_applied& request) {
     feed_view view{here, delivery, log_index{1}, delivery.handled()};
     page_reader reader{request};
     auto page = reader.look(view);
     if (!page)
-      page = reader.take(std::span{log}.first(view.last.value()), view);
+      page = reader.take(std::span{log}.first(view.last.value()), view, encoder);
     return page ? *page : reader.progress();
   }
 
+  page_encoder encoder;
   std::vector<entry> log;
   delivery_core delivery{empty_state(), {}};
 };
@@ -109,6 +110,15 @@ CAF_TEST(a page has the handled entries of its keys within its limits) {
   CAF_CHECK_EQUAL(text_of(x.read({from(1).from, log_index{4}})), "a b ");
   auto small = x.read({from(1).from, after_all, 1});
   CAF_CHECK(text_of(small) == "a " && small.next.at(0).next == log_index{2});
+}
+
+CAF_TEST(reads with the same entries share their memory) {
+  logged_replica x;
+  x.write("a");
+  auto wide = x.read(from(1));
+  auto narrow = x.read(from(1, {5, 5}));
+  CAF_CHECK(text_of(narrow) == "a " && narrow.entries.data() == wide.entries.data());
+  CAF_CHECK_EQUAL(x.encoder.size(), wide.entries.size());
 }
 
 CAF_TEST(a removed entry is not in a page) {

@@ -208,3 +208,31 @@ CAF_TEST(a busy session does not displace the answer of an idle one) {
     x.ask(request(2, sequence), {std::string(1000, 'x')});
   CAF_CHECK(x.core.state().results().size() < 500 && says(x.ask(request(1)), "idle"));
 }
+
+CAF_TEST(a proposal that is committed in two parts keeps the positions of its results) {
+  echo_replica x;
+  auto first = x.commit(request(1), {""});
+  x.apply();
+  auto second = first;
+  ++second.index;
+  second.payload = bytes{"-no"};
+  x.core.push({second});
+  x.apply();
+  CAF_CHECK(x.ask(request(1)).reason.starts_with("-no (payload 2 of 2"));
+}
+
+CAF_TEST(a removed entry of a restored log is no success) {
+  echo_replica x;
+  x.commit(request(1), {""}, entry_kind::noop);
+  CAF_CHECK(x.ask(request(1)).code == status::result_lost);
+}
+
+CAF_TEST(full sessions with answers fit into the first part of a move) {
+  echo_replica x;
+  for (std::uint64_t client = 1; client <= session_table::moved_with_results_max; ++client) {
+    for (std::uint64_t i = 1; i <= session_table::results_max; ++i)
+      x.commit(request(~client, dated_sequence_min + i), {std::string(100, 'x')});
+    x.apply();
+  }
+  CAF_CHECK(x.core.state().encode_moving({}).size() <= std::size_t{3} << 20);
+}

@@ -81,6 +81,8 @@ private:
                 ? random_.below(12)
                 : roster.members[random_.below(roster.members.size())].id.value();
     auto x = step_of(static_cast<member_step>(random_.below(8)), id, random_.chance(0.5));
+    if (x.what == member_step::take_over) // it would have no effect here, so try a step that does not exist
+      x.what = static_cast<member_step>(8);
     if (x.what == member_step::join) {
       x.address = address_of(random_.chance(0.7) ? id : random_.below(12));
       x.zone = random_.chance(0.1) ? std::string(60 + random_.below(8), 'z') : "";

@@ -428,7 +428,8 @@ CAF_TEST(sessions and deadlines keep their remaining time when they move to a lo
     x.target.milliseconds = there;
     x.import("data");
     const auto& state = x.target.state;
-    CAF_CHECK(state.milliseconds() == x.source.state.milliseconds());
+    CAF_CHECK(state.milliseconds() == x.source.state.milliseconds()); // before the leader proposes the activation
+    x.target.commit({control(change_of(ownership_step::activate))});
     CAF_CHECK(state.tickets().open().at(ticket).decide_before == (there + 500) * 1000);
     CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 500}), 1u);
     CAF_CHECK_EQUAL(state.sessions().counted(std::chrono::milliseconds{there + 501}), 0u);

@@ -142,7 +142,7 @@ CAF_TEST(each step has a defined outcome for each role) {
     {step_of(step::end_maintenance, 2), "success", ""},
     {step_of(step::end_maintenance, 9), "member_not_found", "node 9 is not a member of roster version 6"},
     {joining(0), "invalid_argument", "the node id must not be 0"},
-    {step_of(static_cast<step>(7), 1), "invalid_argument", "there is no such step of node 1"},
+    {step_of(static_cast<step>(8), 1), "invalid_argument", "there is no such step of node 1"},
   };
   for (const auto& [what, word, then] : table) {
     auto x = six();

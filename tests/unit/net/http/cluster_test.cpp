@@ -100,6 +100,27 @@ CAF_TEST(with a dead member the others are ready but cannot stop) {
   }));
 }
 
+CAF_TEST(a request of an earlier term gets a conflict at each node) {
+  constexpr partition_id one{1};
+  auto term = [&] { return call(nodes[0]->node, wait_for_leader{one})->term.value(); };
+  json body{{"key", "k"}, {"payload", "k"}, {"expected_term", term()}};
+  for (auto i = 0; route_key(body["key"].get<std::string>()) > key_hash_max / 8; ++i) // a key of partition 1
+    body["key"] = std::to_string(i);
+  for (const auto* target : {"n1", "n2"})
+    CAF_REQUIRE(test::eventually([&] {
+      return post_to(0, "/v1/partitions/1/transfer", {{"target", target}}).status == 200;
+    }));
+  for (const auto* path : {"/v1/partitions/1/propose", "/v1/partitions/1/query"})
+    for (std::size_t i = 0; i < 3; ++i) {
+      auto late = post_to(i, path, body);
+      CAF_CHECK(late.status == 409 && late.content["code"] == "term_changed");
+    }
+  CAF_CHECK(test::eventually([&] {
+    body["expected_term"] = term();
+    return post_to(2, "/v1/partitions/1/propose", body).status == 200;
+  }));
+}
+
 CAF_TEST(without a majority a node is not ready and says why) {
   CAF_REQUIRE(test::eventually([&] { return get_from(0, "/readyz").status == 200; }));
   nodes[1]->stop_now();

@@ -124,14 +124,8 @@ CAF_TEST(a request without a clear destination is refused with the remedy) {
   CAF_CHECK(refusal_at("/v1/partitions/0/propose", keyed).starts_with("the request names a key and partition 0"));
 }
 
-CAF_TEST(a request names its term and a proposal its earliest time) {
-  auto term = call(node.node, get_leader{partition_id{1}})->term.value();
-  json body{{"key", "k"}, {"payload", "x"}, {"expected_term", term + 1}};
-  for (const auto* path : {"/v1/partitions/1/propose", "/v1/partitions/1/query"}) {
-    auto refused = post(client, path, body);
-    CAF_CHECK(refused.status == 409 && refused.content["code"] == "term_changed");
-  }
-  body["expected_term"] = term;
+CAF_TEST(a proposal names its earliest time) {
+  json body{{"key", "k"}, {"payload", "x"}};
   auto ticket_of = [&] {
     return parse_timestamp(post(client, "/v1/partitions/1/propose", body).content.value("ticket", "")).value();
   };
