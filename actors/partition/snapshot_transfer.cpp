@@ -38,6 +38,12 @@ void snapshot_transfer::serve(raft_output& out) {
   for (const auto& wanted : out.snapshot_reads) {
     if (wanted.session != replica_.core().snapshots_sent().session_of(wanted.peer))
       continue; // it has ended since
+    if (replica_.id && machine_.is_distrusted) {
+      replica_.log.warn("{}: {} needs a snapshot, but {}", replica_.name(), replica_.links.short_name(wanted.peer),
+                        distrust_text);
+      replica_.step(snapshot_unavailable_input{wanted.peer, wanted.session});
+      continue;
+    }
     if (machine_.exports()) {
       auto map = replica_.links.map();
       turns_.ask(wanted, map && map->roster.is_read_only(wanted.peer));

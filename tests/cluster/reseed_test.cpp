@@ -203,8 +203,7 @@ CAF_TEST(a state machine that hangs ends the reseed and its replica goes on to s
   x.propose(1);
   x.scheduler.run_for(500ms);
   x.watches[victim - 1]->apply_time = 0s;
-  CAF_CHECK(
-    ends_with(x.answer(victim, reseed{p, 30s}), status::snapshot_required, "does not answer")); // at the last part
+  CAF_CHECK(ends_with(x.answer(victim, reseed{p, 30s}), status::errored, "does not answer")); // at the last part
   CAF_CHECK(ends_with(x.answer(victim, reseed{p, 1s}), status::errored, "does not answer"));
   CAF_CHECK(x.status_of(victim).load.machine_stalled);
   auto leader = x.leader_of(p);
