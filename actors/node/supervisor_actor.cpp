@@ -210,9 +210,8 @@ private:
     switch (order.step) {
       case worker_step::start: return start(id, order.scope);
       case worker_step::ask_to_end: return end_worker(workers_.at(id).actor, caf::exit_reason::user_shutdown);
-      case worker_step::kill:
-        end_worker(workers_.at(id).actor, caf::exit_reason::kill);
-        return forget(id, "it was killed");
+      case worker_step::kill: return end_worker(workers_.at(id).actor, caf::exit_reason::kill);
+      case worker_step::abandon: return forget(id, "it was killed");
       case worker_step::complain: return parts_.lines->error("partition {}: {}", id.partition.value(), order.text);
       case worker_step::release:
         return caf::anon_send_exit(starters_.extract(id.registration).mapped(), caf::exit_reason::user_shutdown);

@@ -114,8 +114,12 @@ void worker_core::watch(worker_id id, slot& own, bool is_wanted, time_point now)
   } else if (own.state == phase::running && own.due <= now) {
     own.failures = 0;
     own.problem.clear();
-  } else if (own.state == phase::ending && own.due <= now) {
+  } else if (own.state == phase::ending && own.due <= now && own.is_killed) { // it blocks in a handler
     own = slot{own.scope};
+    orders_.push_back({worker_step::abandon, id});
+  } else if (own.state == phase::ending && own.due <= now) {
+    own.is_killed = true;
+    own.due = now + exit_time;
     orders_.push_back({worker_step::complain, id, {}, label_of(id) + " has ignored its exit message, and is killed"});
     orders_.push_back({worker_step::kill, id});
   } else if (own.state == phase::starting && own.due <= now) {

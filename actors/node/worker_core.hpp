@@ -1,7 +1,7 @@
 /// Decides when the workers of a node start and end. Pure.
 ///
 /// A registration has at most one worker for each partition. A successor starts after the end of its predecessor, or
-/// after the order to kill it. The factory of a registration makes one worker at a time.
+/// after the order to abandon it. The factory of a registration makes one worker at a time.
 #pragma once
 
 #include <chrono>
@@ -36,7 +36,8 @@ struct worker_id {
 enum class worker_step : std::uint8_t {
   start,      ///< Call the factory, and then `started`.
   ask_to_end, ///< Send the exit message.
-  kill,       ///< Kill the worker and forget it. `ended` must not follow.
+  kill,       ///< Kill the worker.
+  abandon,    ///< Forget a killed worker that has not ended. `ended` must not follow.
   complain,   ///< Log the text.
   release,    ///< The registration has ended, and has no worker left.
 };
@@ -100,6 +101,7 @@ private:
     time_point due{};      ///< End of the pause, or of the time of the phase.
     unsigned failures = 0; ///< Number of failures without a stable life in between.
     std::string problem = {};
+    bool is_killed = false;
   };
 
   struct registration {

@@ -28,9 +28,10 @@ void feed_service::handle(const read_applied& request, responder<applied_page> t
   if (open_.size() >= reads_max && !make_room())
     return replica_.refuse(to, {status::proposal_queue_full, replica_.name() + " has " + std::to_string(reads_max)
                                                                + " waiting feeds on this node, the maximum"});
+  hold(request.from.next ? request.from.next : view().last + 1);
   open_read open{page_reader{request}, std::move(to), replica_.now() + applied_wait};
   if (advance(open))
-    return;
+    return set_alarm();
   auto wants_entries = static_cast<bool>(open.reader.wanted(view()));
   open_.push_back(std::move(open));
   if (wants_entries)
@@ -47,6 +48,25 @@ void feed_service::handle(const finish_feeds&, responder<operation_result> to) {
   if (finish_at() <= replica_.now())
     std::exchange(finished_, {})({status::success, {}});
   set_alarm();
+}
+
+/// Without a hold, a compaction would overtake even a feed that is a few entries behind.
+void feed_service::hold(log_index next) {
+  if (!compactor_.may_hold_for_feed(next))
+    return;
+  held_next_ = held_next_ ? std::min(held_next_, next) : next;
+  if (!held_)
+    renew_at_ = replica_.now() + hold_time;
+  if (!held_ || next < held_)
+    compactor_.hold_for_feeds(held_ = next);
+}
+
+void feed_service::renew_hold() {
+  if (!held_ || replica_.now() < renew_at_)
+    return;
+  renew_at_ = replica_.now() + hold_time;
+  compactor_.hold_for_feeds(held_ = std::exchange(held_next_, {}));
+  compactor_.compact();
 }
 
 time_point feed_service::finish_at() const {
@@ -151,16 +171,20 @@ bool feed_service::take_read(const wal_read_done& found) {
 }
 
 void feed_service::set_alarm() {
-  if (alarm_is_set_ || (open_.empty() && !finished_))
+  if (alarm_is_set_ || (open_.empty() && !finished_ && !held_))
     return;
   alarm_is_set_ = true;
-  auto first = open_.empty() ? std::min(finish_at(), replica_.now() + applied_wait)
-                             : std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  auto first = replica_.now() + applied_wait;
+  if (!open_.empty())
+    first = std::ranges::min_element(open_, {}, &open_read::deadline)->deadline;
+  else if (finished_)
+    first = std::min(first, finish_at());
   remind_(std::max<duration>(first - replica_.now(), feed_alarm_min));
 }
 
 void feed_service::on_alarm() {
   alarm_is_set_ = false;
+  renew_hold();
   open_.remove_if([this, now = replica_.now()](const open_read& open) {
     if (open.deadline <= now)
       answer(open, without_entries(open.reader));

@@ -5,7 +5,7 @@
 #include <functional>
 #include <list>
 
-#include "actors/partition/machine_driver.hpp"
+#include "actors/partition/log_compactor.hpp"
 #include "actors/partition/page_reader.hpp"
 
 namespace kommander {
@@ -21,11 +21,15 @@ public:
   /// Time after its last page in which a feed may return to a merged partition, and the time for all of them.
   static constexpr std::chrono::seconds return_time{5}, finish_time{60};
 
+  /// The log keeps the entries for a feed until one or two of these times after its last read.
+  static constexpr std::chrono::seconds hold_time{5};
+
   /// `remind` calls `on_alarm` after a time.
-  feed_service(local_replica& replica, const machine_driver& machine, const wal_reader& reader,
-               std::function<void(duration)> remind)
+  feed_service(local_replica& replica, const machine_driver& machine, log_compactor& compactor,
+               const wal_reader& reader, std::function<void(duration)> remind)
     : replica_{replica},
       machine_{machine},
+      compactor_{compactor},
       reader_{reader},
       remind_{std::move(remind)} {}
 
@@ -56,12 +60,15 @@ private:
   bool advance(open_read& open, std::optional<applied_page> page = {});
   bool make_room();
   void answer(const open_read& open, applied_page page);
+  void hold(log_index next);
+  void renew_hold();
   void read_log();
   void set_alarm();
   [[nodiscard]] time_point finish_at() const;
 
   local_replica& replica_;
   const machine_driver& machine_;
+  log_compactor& compactor_;
   const wal_reader& reader_;
   std::function<void(duration)> remind_;
   std::list<open_read> open_;            ///< In the order in which they get a read of the log.
@@ -70,6 +77,9 @@ private:
   time_point needed_until_{};            ///< End of the `return_time`.
   responder<operation_result> finished_; ///< Empty unless a merge has removed the partition.
   time_point finish_by_{};
+  log_index held_;      ///< First entry that the log keeps for feeds. 0: none.
+  log_index held_next_; ///< The same for the reads since the last renewal.
+  time_point renew_at_{};
   bool reads_log_ = false;
   bool alarm_is_set_ = false;
 };

@@ -79,7 +79,7 @@ void log_compactor::install(replicated_state state) {
 void log_compactor::describe(partition_status& result) {
   plan.look(replica_.now());
   result.kept = plan.kept();
-  result.holds = plan.holds();
+  result.holds = hold_owners_.size();
   result.log_bytes = plan.log_bytes();
   result.compaction_stalled_for = plan.stalled_for(replica_.now());
   switch (plan.limit()) {
@@ -97,6 +97,16 @@ void log_compactor::describe(partition_status& result) {
 }
 
 // -- holds --------------------------------------------------------------------------------------------------------
+
+bool log_compactor::may_hold_for_feed(log_index next) const {
+  constexpr std::uint64_t feed_lag_bytes_max = std::uint64_t{64} << 20;
+  return next >= replica_.core().log().first() && plan.sizes().after(next - 1) <= feed_lag_bytes_max && !disk_.is_low();
+}
+
+void log_compactor::hold_for_feeds(log_index next) {
+  constexpr hold_id feeds = 0; // the ids of actors begin with 1
+  next ? plan.hold(feeds, next) : plan.release(feeds);
+}
 
 void log_compactor::handle(const retain& request, const responder<operation_result>& to) {
   if (auto stopped = replica_.refuse_stopped())

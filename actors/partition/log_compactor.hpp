@@ -28,6 +28,12 @@ public:
   void handle(const release& request, const responder<operation_result>& to);
   void release_holds(const caf::actor_addr& owner);
 
+  /// True if the log has the entries from `next` on, and they are few enough to stay for a feed.
+  [[nodiscard]] bool may_hold_for_feed(log_index next) const;
+
+  /// Keeps the entries from `next` on for all feeds. 0: none.
+  void hold_for_feeds(log_index next);
+
   /// Takes the progress of the state machine, and compacts if that is due.
   void after_delivery();
 

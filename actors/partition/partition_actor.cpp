@@ -512,7 +512,7 @@ private:
     replica_, *this, machine_, compactor_, copies_, exports_, watch_, parts_, [this](duration pause) {
       delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), snapshot_turn{});
     }};
-  feed_service feeds_{replica_, machine_, parts_.reader, [this](duration pause) {
+  feed_service feeds_{replica_, machine_, compactor_, parts_.reader, [this](duration pause) {
                         delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), feed_turn{});
                       }};
   replica_reports reports_{replica_, machine_, parts_};

@@ -55,7 +55,7 @@ struct given_results {
 };
 
 constexpr const char* only_the_entries =
-  "A state machine may depend on nothing but the entries: no clock, no random numbers";
+  "A state machine may depend on nothing but the entries: no clock, no random numbers. New rules need a new version";
 
 } // namespace
 

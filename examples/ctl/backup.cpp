@@ -384,12 +384,14 @@ void compare_cluster(const options& line) {
   if (line.json)
     out.write_json({{"replicas_differ", differs}, {"partitions", value::array(lines)}});
   if (differs)
-    throw ending{exit_status::refused, "a state machine is not deterministic, or its data are damaged. Correct it, "
-                                       "then reseed each replica that differs from the majority"};
+    throw ending{
+      exit_status::refused,
+      "a state machine is not deterministic, has new rules without a new version, or has damaged data. Correct it, "
+      "then reseed each replica that differs from the majority"};
   if (!is_complete)
     throw ending{exit_status::outcome_unknown,
-                 "not all partitions were compared. A comparison needs a leader, and a state machine that exports its "
-                 "state with a digest; in kommander-server, only that of --kv-path does"};
+                 "not all partitions were compared. A comparison needs a leader, the HTTP port of each node, and a "
+                 "state machine that exports its state; the ledger of kommander-server does not"};
 }
 
 } // namespace

@@ -179,6 +179,20 @@ CAF_TEST(compacted entries end a feed with an error) {
   CAF_CHECK(late.heard->entries.empty());
 }
 
+CAF_TEST(a compaction waits for a feed that reads but not for one that has ended) {
+  keyed_cluster x{short_logs()};
+  {
+    test_feed slow{x, x.node(1), {}, 2s};
+    slow.await_start();
+    fill(x, "a", 200);
+    x.wait_until([&] { return slow.heard->entries.size() == 200 || slow.heard->end; }, "the entries arrive");
+    CAF_CHECK(!slow.heard->end);
+  }
+  fill(x, "a", 100);
+  for (auto number : x.up())
+    x.wait_until([&] { return x.status_of(number).first > log_index{250}; }, "the log is compacted");
+}
+
 CAF_TEST(retained entries stay readable from any node and after a restart) {
   keyed_cluster x{short_logs()};
   {

@@ -70,7 +70,7 @@ CAF_TEST(an error for a message stops the state machine because other replicas h
   auto answer = send(cluster, {"bad", "x"});
   CAF_CHECK(answer.code == status::pending && answer.reason.find("the store is closed") != std::string::npos);
   CAF_CHECK(cluster.scheduler.run_until([&] { return count(events, "partition_failed 1") > 0; }, 1min));
-  CAF_CHECK(send(cluster, {"after"}).code != status::success);
+  CAF_CHECK(cluster.propose(3, p, "after").code != status::success);
   CAF_CHECK_EQUAL(cluster.journal_of(3).size(p), 0u);
   CAF_CHECK_EQUAL(count(events, "replication_error"), 1u);
 }

@@ -18,7 +18,7 @@ worker_scope scope_of(std::uint64_t term) {
 struct staged_core {
   /// Returns the orders as "step registration/partition".
   std::string orders() {
-    constexpr const char* names[] = {"start", "ask_to_end", "kill", "complain", "release"};
+    constexpr const char* names[] = {"start", "ask_to_end", "kill", "abandon", "complain", "release"};
     std::string text;
     for (const auto& order : core.take_orders())
       text += std::string{text.empty() ? "" : ", "} + names[static_cast<int>(order.step)] + " "
@@ -96,5 +96,6 @@ CAF_TEST(a registration is released after its last worker and its name is free t
   x.core.add(2, p, "w", x.now);
   x.core.started({1, p}, {}, x.now);
   CAF_CHECK(x.orders() == "start 1/1, ask_to_end 1/1");
-  CAF_CHECK(x.after(2s) == "complain 1/1, kill 1/1, start 2/1, release 1/0");
+  CAF_CHECK(x.after(2s) == "complain 1/1, kill 1/1");
+  CAF_CHECK(x.after(2s) == "abandon 1/1, start 2/1, release 1/0");
 }

@@ -220,10 +220,12 @@ CAF_TEST(a failed write is repeated with its state unless a snapshot has replace
       core.installed(at(500), {});
     core.look(time_point{std::chrono::seconds{1}});
     auto again = core.next();
-    CAF_REQUIRE(again.has_value());
-    CAF_CHECK(again->repeats);
-    CAF_CHECK(installs ? !again->keep : again->keep == state_at(30));
-    core.ended(at(installs ? 500 : 30));
+    // The snapshot has a write of its own. A repetition could store its boundary before its state.
+    CAF_REQUIRE(again.has_value() == !installs);
+    if (again) {
+      CAF_CHECK(again->repeats && again->keep == state_at(30));
+      core.ended(at(30));
+    }
     CAF_CHECK(core.limit() == compaction_limit::none);
     CAF_CHECK(!core.next());
   }
