@@ -256,6 +256,7 @@ CAF_TEST(shutdown does not wait for a connection that hangs) {
 
 CAF_TEST(an actor system that was not set up gives an error and not a crash) {
   caf::actor_system_config config;
+  config.content = network_config{}.content; // only the settings: ThreadSanitizer cannot follow CAF's default scheduler
   caf::actor_system system{config};
   auto net = middleman_transport();
   transport_context context;

@@ -3,6 +3,7 @@
 #include <caf/test/unit_test.hpp>
 
 #include "actors/wal_scheduler/wal_writer_actor.hpp"
+#include "tests/support/system_config.hpp"
 #include "tests/unit/wal_scheduler/scripted_wal.hpp"
 
 using namespace wal_scheduler_test;
@@ -480,7 +481,7 @@ CAF_TEST_FIXTURE_SCOPE_END()
 // -- real threads --------------------------------------------------------------------------------------------------
 
 CAF_TEST(a writer with its own thread writes its group although no further write comes) {
-  caf::actor_system_config settings;
+  test::plain_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor self{system};
   auto log = std::make_shared<scripted_wal>();
