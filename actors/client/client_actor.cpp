@@ -14,8 +14,8 @@
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
 #include "kommander/config.hpp"
-#include "kommander/hash.hpp"
 #include "kommander/raft.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 

@@ -1,4 +1,4 @@
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 
 #include <xxhash.h>
 

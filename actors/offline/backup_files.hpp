@@ -8,7 +8,7 @@
 #include <string>
 
 #include "actors/replicated/replicated_state.hpp"
-#include "kommander/backup.hpp"
+#include "kommander/raft.hpp"
 
 namespace kommander {
 

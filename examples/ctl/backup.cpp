@@ -5,7 +5,7 @@
 #include "output.hpp"
 #include "web.hpp"
 
-#include <kommander/backup.hpp>
+#include <kommander/raft.hpp>
 
 #include <algorithm>
 #include <filesystem>

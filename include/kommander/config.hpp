@@ -108,6 +108,7 @@ struct swim_settings {
 struct coordinator_settings {
   std::uint32_t initial_partitions = 1;
   std::uint32_t replication_factor = 0;
+  std::uint64_t split_bytes = 0;
   std::chrono::milliseconds operation_timeout{60'000};
   std::uint64_t learner_promotion_lag = 10;
   std::chrono::milliseconds learner_promotion_stable_window{3000};

@@ -22,8 +22,8 @@
 #include <string>
 #include <string_view>
 
-#include "kommander/hash.hpp"
 #include "kommander/state_machine.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 

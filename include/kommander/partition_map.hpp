@@ -1,7 +1,7 @@
 /// The partition map lists the partitions, their ranges of keys and the changes in progress. The roster lists the
 /// members. Partition 0 stores both. Every node has a copy, which may be old. Free of CAF.
 ///
-/// The key hash is the `route_key` of a key (kommander/hash.hpp), a number in [0, 2^31 - 1]. Each routed partition owns
+/// The key hash is the `route_key` of a key (kommander/types.hpp), a number in [0, 2^31 - 1]. Each routed partition owns
 /// a range of hashes, without overlaps. Unrouted partitions own no keys.
 #pragma once
 

@@ -21,7 +21,6 @@
 #include <utility>
 #include <vector>
 
-#include "kommander/hash.hpp"
 #include "kommander/partition_map.hpp"
 #include "kommander/status.hpp"
 #include "kommander/types.hpp"

@@ -1,5 +1,5 @@
-/// Start of a node inside a CAF application, discovery of other nodes, access from client processes, and recovery after
-/// the permanent loss of a majority.
+/// Start of a node inside a CAF application, discovery of other nodes, access from client processes, recovery after
+/// the permanent loss of a majority, and backups.
 #pragma once
 
 #include <chrono>
@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "kommander/config.hpp"
+#include "kommander/http.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/state_machine.hpp"
 #include "kommander/status.hpp"
@@ -164,6 +165,7 @@ struct raft_parts {
   /// name the first members in `bootstrap`. Contacts without an id are ignored.
   discovery_ptr discovery = {};
   std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
+  std::vector<http_route> http_routes = {};   ///< Routes of the application. They need the setting `http_port`.
 };
 
 /// Starts a node. The log and the port are open when it returns. An error names the invalid setting, data directory or
@@ -290,5 +292,60 @@ result<copy_report> copy_offline(const wal_factory& from, const wal_factory& to)
 /// Returns those of `nodes` that accept a TCP connection within `timeout`, and those with an unresolved host name.
 /// Blocks, also for the name look-ups. For programs that do not run a node.
 std::vector<node_info> find_listening(const std::vector<node_info>& nodes, std::chrono::milliseconds timeout);
+
+// -- backups ---------------------------------------------------------------------------------------------------------
+//
+// Backups of a whole cluster as folders, and new clusters from them. `kommanderctl backup` writes a folder through the
+// HTTP ports of a running cluster. All functions block, and work without a node.
+//
+// A folder has up to two files per partition, and `manifest.json`, which is written last:
+//  - `partition-<id>.state`: the state at some entry S, as nodes send it to each other;
+//  - `partition-<id>.log`: the committed entries after S up to the time of the backup, one JSON object per line. Without
+//    the first file, all entries from 1.
+//
+// So all partitions have the state of one moment by the clock of the log, although they were copied one after another.
+
+/// Returns the paths of a partition's files in a backup.
+std::string state_file_of(const std::string& folder, partition_id id);
+std::string log_file_of(const std::string& folder, partition_id id);
+
+/// Partition in a backup.
+struct backup_partition {
+  partition_id partition;
+  log_index state;               ///< Entry S of the exported state. 0: the backup has the whole log instead.
+  log_index last;                ///< Last entry in the backup.
+  std::uint64_t state_bytes = 0; ///< Size of the exported state.
+  std::uint64_t log_bytes = 0;   ///< Size of the lines.
+};
+
+/// Content of a backup.
+struct backup_report {
+  std::uint64_t milliseconds = 0;           ///< Time of the backup, by the clock of the log, since 1970.
+  partition_map map;                        ///< Partitions and members at this time.
+  std::vector<backup_partition> partitions; ///< Ascending by id, from partition 0.
+  std::vector<std::string> warnings;        ///< Warnings for the user, one sentence each.
+};
+
+/// Completes a folder with the files of all partitions: checks them, syncs them, and writes the manifest. Refused if a
+/// file is missing or damaged, or if an operation was moving keys at `milliseconds`: take the backup again.
+result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds);
+
+/// Checks a folder: the manifest, the length and digest of each file, all entries, and the partition map. An error names
+/// the damaged file.
+result<backup_report> check_backup(const std::string& folder);
+
+struct restore_request {
+  std::string folder; ///< Folder of the backup.
+  node_info node;     ///< First node of the new cluster: its number, Raft address and name.
+};
+
+/// Writes the log of the first node of a new cluster, with all data of the backup. The node is its only member, and others
+/// join it. The cluster has a new random id. `log` must be new and empty. After an error, delete it.
+///
+/// The first start delivers the exported states to the state machines as `import_state`, and the later entries as
+/// `apply_entries` with `restored`. Indexes continue far above the old ones, so an exported state replaces the data that a
+/// state machine still has from the old cluster. If the backup has the whole log instead, delete these data first.
+/// Sessions of clients continue: a retry is not applied twice.
+result<backup_report> restore_offline(const wal_factory& log, const restore_request& request);
 
 } // namespace kommander

@@ -14,8 +14,8 @@
 
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/entry.hpp"
-#include "kommander/hash.hpp"
 #include "kommander/partition_map.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander {
 
@@ -44,6 +44,14 @@ struct apply_stop {
   std::exception_ptr thrown;
 };
 
+/// Place at which a split would halve the data of a partition, or comes closest to that.
+struct state_middle {
+  std::uint32_t key_hash = any_key; ///< First key hash of the upper part. `any_key`: not told.
+  std::uint64_t bytes_below = 0;    ///< Size of the data with lower key hashes.
+
+  friend bool operator==(const state_middle&, const state_middle&) = default;
+};
+
 /// Answer to entries. Each refusal also becomes a `replication_error` event, and delivery continues.
 struct applied {
   /// The state up to this entry survives a crash, so the log may be compacted up to here. 0: no news. A state machine
@@ -52,7 +60,10 @@ struct applied {
   /// Answers and refusals, which every replica must give alike. An entry without a result is applied, with an empty answer.
   std::vector<entry_result> results = {};
   std::optional<apply_stop> stop = {}; ///< Set by `apply_each`. Unset: the machine has handled all entries.
-  std::uint64_t state_bytes = 0; ///< Size of the partition's state, for the status; may be an estimate. 0: no news.
+  /// Size of the partition's state, for the status, automatic splits and placement; may be an estimate. 0: no news, so
+  /// an empty state reports 1.
+  std::uint64_t state_bytes = 0;
+  state_middle middle = {}; ///< Only with `state_bytes`. Not told: an automatic split halves the range of key hashes.
 };
 
 /// Calls `apply(entry)` for each entry, and returns the results without a `durable_index`. `apply` returns the answer
@@ -85,6 +96,9 @@ struct machine_query {
   std::uint32_t version = 1; ///< Version in effect. The last entry that the machine has received may have a lower one.
   /// This replica's estimate of the present `entry::steady_time`. It tells whether a deadline is due. Only an entry may act on that.
   duration steady_time = {};
+  /// Key hashes for which this answer is valid; they include the key of the query. The machine may also hold data of other keys,
+  /// which move, so a question about many keys must leave those out. Unset: the partition owns no range of keys.
+  std::optional<hash_range> keys = {};
 };
 
 /// Answer to a question. An `error` or an exception in its place: the caller gets `errored` with its text.
@@ -133,6 +147,10 @@ struct durable_state {
   /// state machine that never answers or refuses returns `stored_results{}`. Unset: a proposal that is repeated after a
   /// restart may get `result_lost`.
   std::optional<stored_results> results = {};
+  state_middle middle = {}; ///< As in `applied`.
+  /// True if `export_range` works while the keys still change; see `export_range::fenced`. False: writes to the moving keys wait
+  /// for the whole copy.
+  bool exports_under_writes = false;
 };
 
 /// Requests a part of the state after exactly the entries that the machine received before this message, up to `index`.
@@ -182,8 +200,11 @@ struct import_state {
 /// `ok`: the part is stored; with the last part, the new state is in use and durable. Otherwise, or with an `error`,
 /// the import ends and the machine keeps its old state.
 struct import_result {
-  bool ok = false;    ///< True if the part was accepted.
-  std::string reason; ///< Explanation for the user.
+  bool ok = false;               ///< True if the part was accepted.
+  std::string reason;            ///< Explanation for the user.
+  log_index durable_index = {};  ///< After `import_range`: as in `applied`.
+  std::uint64_t state_bytes = 0; ///< As in `applied`.
+  state_middle middle = {};      ///< As in `applied`.
 };
 
 /// Cancels an import. The machine discards the stored parts.
@@ -206,14 +227,18 @@ using full_state_machine =
 
 // -- keys that move -------------------------------------------------------------------------------------------------
 
-/// Like `export_state`, but only for the keys that move. The partition refuses writes to them, so their data do not
-/// change. `end_export` to the source ends the session. Session numbers are unique within a partition.
+/// Like `export_state`, but only for the keys that move. Once `fenced`, the partition refuses writes to them, so their data do
+/// not change. `end_export` to the source ends the session. Session numbers are unique within a partition.
 struct export_range {
   moving_state what;
   std::uint64_t session = 0;
   bytes cursor;
   std::size_t bytes_max = 0;
   duration steady_time = {}; ///< Steady time of the source. Export each deadline as its distance from this time.
+  /// False, only with `durable_state::exports_under_writes`: entries still change these keys. Later parts of the session must then
+  /// also carry each change and removal of data that earlier parts had. Each part has a cursor, and `last` only means that little
+  /// remains. The library then fences the keys, and continues the session until the next `last`.
+  bool fenced = true;
 };
 
 /// Part of an exported range, delivered in order through the log of `what.target` to each of its replicas, like an
@@ -300,6 +325,8 @@ struct machine_handle {
   /// Newest version of the rules that this machine can apply, at least 1. All machines of a node have the same one. The
   /// cluster uses a version when all members have it, and then refuses older nodes.
   std::uint32_t version = 1;
+  /// Name of the application's rules, up to 64 bytes. Nodes with different names refuse each other, and a log stays with its first name.
+  std::string name = {};
 
 private:
   template <class Handle, class... Requests>

@@ -8,7 +8,7 @@
 
 #include "actors/common/byte_order.hpp"
 #include "kommander/detail/encoding.hpp"
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 
 namespace kommander::net {
 

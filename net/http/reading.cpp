@@ -1,7 +1,7 @@
 // Requests that change nothing, proposals and queries.
 #include <algorithm>
 
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 #include "net/http/page.hpp"
 #include "net/http/routes.hpp"
 

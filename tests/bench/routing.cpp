@@ -4,7 +4,7 @@
 #include <random>
 
 #include "actors/client/routing_table.hpp"
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 #include "tests/bench/report.hpp"
 
 namespace kommander::bench {

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "kommander/hash.hpp"
 #include "kommander/state_machine.hpp"
+#include "kommander/types.hpp"
 
 namespace cluster_test {
 

@@ -1,7 +1,7 @@
 /// Hashes, which must be equal on all clients and nodes.
 #define CAF_SUITE hash
 
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 
 #include <caf/test/unit_test.hpp>
 

@@ -3,7 +3,7 @@
 
 #include <caf/test/unit_test.hpp>
 
-#include "kommander/backup.hpp"
+#include "kommander/raft.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/unit/net/http/support.hpp"

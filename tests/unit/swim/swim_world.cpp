@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 
 namespace swim_test {
 

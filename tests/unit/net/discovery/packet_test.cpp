@@ -2,7 +2,7 @@
 #define CAF_SUITE discovery_packet
 
 #include "kommander/detail/encoding.hpp"
-#include "kommander/hash.hpp"
+#include "kommander/types.hpp"
 #include "net/discovery/packet.hpp"
 
 #include <caf/test/unit_test.hpp>

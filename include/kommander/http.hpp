@@ -1,0 +1,79 @@
+/// Routes of the application at the HTTP port of a node (include/reference/http.md). Pass them in `raft_parts::http_routes`.
+/// The port checks rights, origins and sizes before a handler runs, and lists the routes in `/openapi.json`.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "kommander/status.hpp"
+
+namespace kommander {
+
+/// Right that a request needs.
+enum class http_right : std::uint8_t {
+  none,           ///< Probes, and the page, which has no data of its own.
+  reading,        ///< Status, proposals and queries.
+  administration, ///< Changes of leaders, partitions and members, and the settings.
+};
+
+struct http_request {
+  std::string method;
+  std::vector<std::string> path;              ///< Values of the route's placeholders, decoded.
+  std::map<std::string, std::string> query;   ///< Parameters after the '?', decoded.
+  std::map<std::string, std::string> headers; ///< By their names in lower case. Repeated ones are joined by ", ".
+  std::string body;
+};
+
+struct http_response {
+  int status = 200;
+  std::string body = {};
+  std::string type = "application/json";
+  std::vector<std::pair<std::string, std::string>> headers = {};
+};
+
+/// Returns an error as `application/problem+json` (RFC 9457). `status` 0: the one that fits `why.code`.
+http_response http_error(const failure& why, int status = 0);
+
+/// Way to the visitor of one request, for any thread. No function blocks. If the last reference ends without an answer, the
+/// visitor gets 500. A stream ends with the last reference.
+class http_reply {
+public:
+  virtual ~http_reply() = default;
+
+  /// Sends the answer. Later calls have no effect.
+  virtual void send(http_response answer) = 0;
+
+  /// Sends the head of an answer without an end, such as `text/event-stream`, with `head.body` as its first piece. The port keeps an
+  /// idle event stream open by comments. With too many streams, the visitor gets 503 instead, and the stream counts as closed.
+  virtual void begin_stream(http_response head) = 0;
+
+  /// Adds a piece to the stream. `sent` runs when the piece has left, on a thread of the port, and never after the stream has closed.
+  /// The port closes a stream that has too many unsent bytes, so wait for `sent`.
+  virtual void write(std::string piece, std::function<void()> sent = {}) = 0;
+
+  /// Ends the stream after its pieces.
+  virtual void end_stream() = 0;
+
+  /// Runs `closed` once, on a thread of the port, when the request or stream has ended for any cause, also if it already has. The
+  /// port then releases all functions that it has got through this object.
+  virtual void on_close(std::function<void()> closed) = 0;
+};
+
+struct http_route {
+  std::string method; ///< "GET" includes "HEAD".
+  std::string path;   ///< `{name}` stands for one part. `{name...}`, at the end, stands for the rest, with its slashes.
+  http_right right = http_right::reading;
+  /// Operation Object of OpenAPI 3.0, in JSON. The port refuses query parameters that it does not list, and adds its own errors.
+  std::string openapi;
+  /// Runs on a thread of the port, and must not block. An exception becomes the answer 500.
+  std::function<void(http_request request, std::shared_ptr<http_reply> reply)> handle;
+  std::size_t body_bytes_max = std::size_t{64} << 10; ///< Maximum size of the body. A larger one gets 413.
+};
+
+} // namespace kommander
