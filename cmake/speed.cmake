@@ -15,7 +15,8 @@ endif()
 
 find_program(KOMMANDER_MOLD mold)
 if(KOMMANDER_MOLD)
-  add_link_options(-fuse-ld=mold)
+  # Without the second option, mold 1.10 may begin the read-only data in a gap between two segments. The program then cannot start.
+  add_link_options(-fuse-ld=mold -Wl,-z,separate-loadable-segments)
 endif()
 
 # kommander_compile_together(<target> [MOST <files>] [ACROSS_FOLDERS]): compiles the sources of a folder in groups, 10 files
