@@ -23,8 +23,8 @@ std::size_t count(const std::string& text, const std::string& words) {
 }
 
 /// Waits until `observer` knows a later record of the start of `node` than now.
-void await_renewal(const cluster& servers, std::size_t observer) {
-  constexpr const char* words = "it has renewed the record of its start";
+void await_renewal(const cluster& servers, std::size_t observer, std::size_t node) {
+  auto words = to_string(servers.raft_address(node)) + ": it has renewed the record of its start";
   auto before = count(servers.output_of(observer), words);
   if (!eventually([&] { return count(servers.output_of(observer), words) > before + 1; }))
     throw test_failure{"the start was not renewed\n" + servers.describe()};
@@ -46,11 +46,11 @@ CAF_TEST(a clone of a running member is refused and the member keeps its place) 
     user.await_progress(100);
     outsider clone{servers, 2, cluster::name_of(2)};
     servers.pause(2); // as for a snapshot of its volume
-    copy_disk(servers.wal_path(2), clone.wal_path());
+    copy_disk(servers.data_dir(2), clone.data_dir());
     servers.resume(2);
     user.await_progress(100);
     for (std::size_t i : {0, 1})
-      await_renewal(servers, i);
+      await_renewal(servers, i, 2);
     // The name is free while the member restarts.
     CAF_CHECK(servers.terminate(2) == ending{});
     clone.start({member_of(servers, 0), member_of(servers, 1)});
@@ -99,8 +99,8 @@ CAF_TEST(a volume moves to another host while its old process hangs) {
     servers.pause(moved);
     auto old_process = std::move(servers.process(moved));
     auto volume = servers.scratch() / "volume";
-    copy_disk(servers.wal_path(moved), volume); // the old process keeps its lock on the old folder
-    servers.wal_path(moved) = volume;
+    copy_disk(servers.data_dir(moved), volume); // the old process keeps its lock on the old folder
+    servers.data_dir(moved) = volume;
     servers.applied_path(moved) = servers.scratch() / "applied-elsewhere";
     servers.change_host(moved);
     servers.start(moved);
@@ -126,7 +126,7 @@ CAF_TEST(a copy that the first member has accepted loses nothing when the old le
     servers.pause(copied);
     servers.kill(second); // so it knows only the old process
     outsider clone{servers, copied, cluster::name_of(copied)};
-    copy_disk(servers.wal_path(copied), clone.wal_path());
+    copy_disk(servers.data_dir(copied), clone.data_dir());
     clone.start({member_of(servers, first), member_of(servers, second)});
     CAF_REQUIRE(eventually([&] { return clone.says(to_string(servers.raft_address(first)) + ": connected"); }));
     servers.resume(copied);
@@ -166,7 +166,7 @@ CAF_TEST(a single server with a cut log fails its check and its start until it i
       line.push_back("--check");
     }
     auto recovered =
-      run_ctl(servers, {}, {"recover", "n1", "--yes", "--force", "--reason=cut", "--wal-path=" + servers.wal_path(0)});
+      run_ctl(servers, {}, {"recover", "n1", "--yes", "--force", "--reason=cut", "--data-dir=" + servers.data_dir(0)});
     CAF_MESSAGE(recovered.output);
     CAF_CHECK(recovered.end == ending{});
     servers.start(0);
