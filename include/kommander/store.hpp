@@ -74,7 +74,7 @@ public:
   [[nodiscard]] virtual std::uint32_t version() const noexcept = 0;
 
   /// Returns a time that is at least the `entry::time` of each earlier entry that has changed these rows, also in another
-  /// partition. A manual proposal, or a further payload of one proposal, may have no later time than that.
+  /// partition. Refused entries do not count. A manual proposal, or a further payload of one proposal, may have no later time than that.
   [[nodiscard]] virtual hlc_timestamp latest_time() const noexcept = 0;
 
 protected:
@@ -113,8 +113,8 @@ struct store_options {
   std::string folder; ///< Folder of the database. The store creates it, for its owner only.
   /// Memory for all caches, indexes and unwritten changes, whatever the size of the data. At least 8 MiB.
   std::size_t memory_bytes = std::size_t{256} << 20;
-  bool own_threads =
-    true; ///< False only for the test kit: the store then blocks CAF's scheduler, and follows its time.
+  /// False only for the test kit: the store then blocks CAF's scheduler, and follows its time.
+  bool own_threads = true;
   rocksdb::Env* env = nullptr; ///< Access to the files, for tests of disks. Null: the default.
 };
 
@@ -128,7 +128,7 @@ public:
   operator machine_handle() const; // NOLINT: implicit on purpose
 
   /// Lets the leader of each partition propose `store_rules::on_deadline` when rows are due. Call it on each node, after each start.
-  /// A partition without due rows stays quiescent. Errors: as in `spawn_on_leader`.
+  /// A partition without due rows stays quiescent. Errors: as in `spawn_on_leader`, and `invalid_argument` without `on_deadline`.
   [[nodiscard]] result<worker_registration> serve_deadlines(const raft_actor& node) const;
 
 private:
@@ -136,6 +136,7 @@ private:
 };
 
 /// Opens or creates a store. It closes after its last handle and its node. An error names the folder and the cause.
+/// It blocks. If a store of this process still has the folder, it waits up to 10 s for that one to close.
 result<row_store> open_store(caf::actor_system& system, const store_options& options, store_rules rules);
 
 } // namespace kommander

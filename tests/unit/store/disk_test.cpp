@@ -1,0 +1,186 @@
+/// The store on a disk that is full or fails at any operation.
+#define CAF_SUITE store_disk
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/support/eventually.hpp"
+#include "tests/support/text.hpp"
+#include "tests/unit/store/direct_store.hpp"
+#include "tests/unit/store/threaded_store.hpp"
+#include "tests/unit/wal/failing_disk.hpp"
+
+using namespace store_test;
+using namespace std::chrono_literals;
+using kommander::test::contains;
+using wal_test::disk_fault;
+
+namespace {
+
+/// RocksDB sleeps for a second after each error.
+class hasty_env final : public rocksdb::EnvWrapper {
+public:
+  explicit hasty_env(std::shared_ptr<rocksdb::FileSystem> files) : EnvWrapper{rocksdb::Env::Default()} {
+    file_system_ = std::move(files);
+  }
+
+  void SleepForMicroseconds(int) override {}
+};
+
+std::shared_ptr<wal_test::fault_plan> plan_of(disk_fault kind) {
+  auto plan = std::make_shared<wal_test::fault_plan>();
+  plan->kind = kind;
+  return plan;
+}
+
+std::unique_ptr<rocksdb::Env> env_of(const std::shared_ptr<wal_test::fault_plan>& plan) {
+  return std::make_unique<hasty_env>(std::make_shared<wal_test::failing_disk>(plan));
+}
+
+/// The value is large enough for a blob file.
+apply_entries numbered(std::uint64_t number) {
+  return {one, {entry_of(number, 1, {{verb::get, "k"}, put(std::to_string(number), std::string(5000, 'x'))})}};
+}
+
+std::size_t count_rows(const std::string& listed) {
+  return static_cast<std::size_t>(std::ranges::count(listed, '='));
+}
+
+/// Enough syncs for a compaction.
+constexpr std::uint64_t entries = 8;
+
+} // namespace
+
+CAF_TEST(a partition continues after a full disk at each operation) {
+  std::uint64_t faults = 0;
+  for (auto has_waited = true; has_waited; ++faults) {
+    auto plan = plan_of(disk_fault::full);
+    auto env = env_of(plan);
+    direct_store x;
+    x.shared.reset();
+    x.shared = std::make_shared<row_storage::shared_store>(
+      store_options{x.directory / "store", least_memory, false, env.get()}, script_rules());
+    plan->fails_from = plan->operations + faults;
+    auto patiently = [&](auto work) { // as the actor does. The first attempt to continue fails as well
+      for (auto attempts = 0;; ++attempts) {
+        try {
+          if (attempts > 0)
+            x.shared->db.sync();
+          return work();
+        } catch (const row_storage::must_wait&) {
+          CAF_REQUIRE(attempts < 5);
+          if (attempts > 0)
+            plan->fails_from = UINT64_MAX;
+        }
+      }
+    };
+    for (std::uint64_t i = 1; i <= entries; ++i) {
+      CAF_REQUIRE(patiently([&] { return x.at().handle(numbered(i)); }).results.size() == 1);
+      thrown_by([&] { x.shared->db.sync(); }); // the next write gets the error
+      CAF_REQUIRE(count_rows(x.list()) == i);
+    }
+    auto all = x.snapshot().data;
+    import_state first{two, 1, log_index{entries}, 0, all.slice(0, 7000), false};
+    import_state rest{two, 1, log_index{entries}, 7000, all.slice(7000, all.size() - 7000), true};
+    for (const auto& part : {first, rest})
+      CAF_REQUIRE(patiently([&] { return x.at(two).handle(part); }).ok);
+    patiently([&] { x.at(two).sync(); });
+    has_waited = plan->fails_from == UINT64_MAX || plan->operations > plan->fails_from;
+    plan->fails_from = 0; // the end of the store adds nothing
+    x.restart();
+    for (auto partition : {one, two})
+      CAF_REQUIRE(x.open(partition).index == log_index{entries} && count_rows(x.list(partition)) == entries);
+  }
+  CAF_CHECK(faults > 5 * entries);
+}
+
+CAF_TEST(each sync after a full disk still waits for its files) {
+  auto plan = plan_of(disk_fault::full);
+  auto env = env_of(plan);
+  direct_store x;
+  x.shared.reset();
+  x.shared = std::make_shared<row_storage::shared_store>(
+    store_options{x.directory / "store", least_memory, true, env.get()}, script_rules());
+  for (std::uint64_t i = 1; i <= 3; ++i) {
+    CAF_CHECK(x.at().handle(numbered(i)).durable_index == log_index{i - 1});
+    plan->fails_from = 0;
+    CAF_CHECK(contains(thrown_by([&] { x.shared->db.sync(); }), "waits for space"));
+    plan->fails_from = UINT64_MAX;
+    x.shared->db.sync();
+  }
+}
+
+CAF_TEST(messages wait on a full disk and continue by themselves) {
+  auto plan = plan_of(disk_fault::full);
+  threaded_store x{env_of(plan)};
+  CAF_REQUIRE(x.start().ok());
+  CAF_CHECK(x.ask<durable_state>(get_durable_index{one})->directory == x.folder());
+  CAF_REQUIRE(x.ask<applied>(numbered(1)).ok());
+  auto all = x.ask<state_chunk>(export_state{one, 1, {}, {}, 1 << 20}).value().data;
+  plan->fails_from = 0;
+  auto imported = x.send<import_result>(import_state{two, 1, log_index{1}, 0, all, true});
+  CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waits for space"); }));
+  CAF_CHECK(count_rows(x.list(one)) == 1);
+  auto written = x.send<applied>(numbered(2));
+  CAF_CHECK(test::eventually([&] { return contains(x.list(one), "waits for space"); }));
+  plan->fails_from = UINT64_MAX;
+  CAF_CHECK(imported.get().value().ok);
+  CAF_CHECK(written.get().value().durable_index == log_index{1});
+  CAF_REQUIRE(x.start().ok());
+  CAF_CHECK(count_rows(x.list(one)) == 2 && count_rows(x.list(two)) == 1);
+}
+
+CAF_TEST(a store that waits for space closes after the end of its node) {
+  auto plan = plan_of(disk_fault::full);
+  threaded_store x{env_of(plan)};
+  CAF_REQUIRE(x.start().ok());
+  plan->fails_from = 0;
+  {
+    caf::scoped_actor node{x.system};
+    [[maybe_unused]] auto unanswered =
+      node->request(x.machine, caf::infinite, import_state{two, 1, log_index{1}, 0, {}, true});
+    CAF_CHECK(test::eventually([&] { return contains(x.list(two), "waits for space"); }));
+  }
+  x.end();
+}
+
+CAF_TEST(a failing disk gives errors with the cause at each operation and at each start) {
+  std::uint64_t faults = 0;
+  for (auto has_failed = true; has_failed; ++faults) {
+    auto plan = plan_of(disk_fault::failing);
+    threaded_store x{env_of(plan)};
+    CAF_REQUIRE(x.start().ok());
+    plan->fails_from = plan->operations + faults;
+    log_index durable;
+    has_failed = false;
+    for (std::uint64_t i = 1; i <= 3; ++i) {
+      auto answer = x.ask<applied>(numbered(i));
+      CAF_CHECK(!(answer && has_failed));
+      auto synced = x.ask<durable_state>(get_durable_index{one});
+      has_failed = !answer || !synced;
+      durable = synced ? synced->index : durable;
+      CAF_CHECK(answer || contains(answer.error().message, "Input/output error"));
+      CAF_CHECK(synced || contains(synced.error().message, "no entry is at fault"));
+    }
+    if (!has_failed)
+      break;
+    auto reopened = x.start();
+    CAF_CHECK(!reopened && contains(reopened.error().message, "Input/output error"));
+    plan->fails_from = UINT64_MAX;
+    CAF_REQUIRE(x.start().ok());
+    CAF_CHECK(x.ask<durable_state>(get_durable_index{one})->index >= durable);
+  }
+  CAF_CHECK(faults > 9);
+}
+
+CAF_TEST(rules that catch an error of the disk do not decide the entry) {
+  auto rules = script_rules();
+  rules.apply = [](const entry& next, entry_rows& rows) -> bytes {
+    throw refused{thrown_by([&] { run_script(next, rows); })};
+  };
+  direct_store x{rules};
+  rocksdb::WriteBatch damage;
+  damage.Put(row_storage::joined('p', one.value(), "0r", std::uint32_t{1}, "k"), "\xff");
+  x.shared->db.write(damage);
+  CAF_CHECK(contains(thrown_by([&] { x.apply(1, {{verb::get, "k"}}); }), "damaged row"));
+  CAF_CHECK(!x.open().index);
+}

@@ -1,0 +1,355 @@
+/// Entries, queries, sizes and deadlines of one partition, without actors.
+#define CAF_SUITE store
+
+#include <caf/test/unit_test.hpp>
+
+#include <rocksdb/perf_context.h>
+
+#include <filesystem>
+#include <random>
+
+#include "tests/support/eventually.hpp"
+#include "tests/support/text.hpp"
+#include "tests/unit/store/direct_store.hpp"
+
+using namespace store_test;
+using namespace std::chrono_literals;
+using kommander::test::contains;
+
+namespace {
+
+/// Asks for due rows like a worker, and applies the proposals.
+struct due_driver {
+  direct_store& x;
+  hash_range keys = {};
+  int wakes = 0;
+
+  row_storage::due_work look() {
+    auto work = x.at().handle(row_storage::find_due{one, 1, keys, x.now, [this] { ++wakes; }});
+    for (const auto& each : work.proposals)
+      x.apply(each.key.hash(), decode<script>(each.payloads.at(0)).value());
+    return work;
+  }
+};
+
+std::uintmax_t size_of_files(const std::string& folder) {
+  std::uintmax_t size = 0;
+  for (const auto& file : std::filesystem::directory_iterator{folder}) {
+    std::error_code is_deleted;
+    if (auto own = file.file_size(is_deleted); !is_deleted)
+      size += own;
+  }
+  return size;
+}
+
+} // namespace
+
+CAF_TEST(an entry reads its own changes and only the rows of its key) {
+  direct_store x;
+  x.apply(1, {put("a", "1"), put("c", "3"), put("e", "5")});
+  x.apply(2, {put("a", "other"), put("b", "other")});
+  CAF_CHECK_EQUAL(x.said(1, {put("b", "2"), erase("c"), put("e", "6"), put("f", "7"), {verb::get, "c"}, {verb::scan}}),
+                  "c=none a=1 b=2 e=6 f=7 ");
+  CAF_CHECK_EQUAL(x.list(), "a=1 a=other b=2 b=other e=6 f=7 ");
+  CAF_CHECK_EQUAL(x.list(one, hash_range{2, 2}), "a=other b=other ");
+}
+
+CAF_TEST(a refusal undoes its entry and an exception keeps the entries before it) {
+  direct_store x;
+  auto answer = x.at().handle(apply_entries{
+    one,
+    {entry_of(1, 1, {put("a", "1")}), entry_of(2, 1, {put("a", "2"), put("a", "3"), put("b", "2"), {verb::refuse}}),
+     entry_of(3, any_key, {put("c", "3")}), entry_of(4, 1, {{verb::scan}}), entry_of(5, 1, {erase("a"), {verb::fail}}),
+     entry_of(6, 1, {put("d", "")})}});
+  CAF_REQUIRE_EQUAL(answer.results.size(), 3u);
+  CAF_CHECK(answer.results[0].refused && answer.results[1].refused);
+  CAF_CHECK(contains(std::string{answer.results[1].answer.view()}, "no key"));
+  CAF_CHECK(answer.results[2].answer.view() == "a=1 ");
+  CAF_CHECK(answer.stop && answer.stop->rest.size() == 2);
+  x.restart();
+  CAF_CHECK(x.open().index == log_index{4});
+  CAF_CHECK_EQUAL(x.list(), "a=1 ");
+}
+
+CAF_TEST(an entry above a limit is refused) {
+  direct_store x;
+  std::string most(row_value_bytes_max, 'x');
+  CAF_CHECK_EQUAL(x.said(1, {put(std::string(row_name_bytes_max, 'n'), most)}), "");
+  auto size = x.open().state_bytes;
+  CAF_CHECK(contains(x.said(1, {put(std::string(row_name_bytes_max + 1, 'n'), "")}), "4097 bytes"));
+  CAF_CHECK(contains(x.said(1, {put("a", most + "x")}), "the maximum is 2097152"));
+  CAF_CHECK(contains(x.said(1, script(8, put("a", most))), "the maximum is 16777216"));
+  CAF_CHECK(x.open().state_bytes == size);
+  x.copy_keys();
+  CAF_CHECK(x.open(two).state_bytes == size);
+}
+
+CAF_TEST(names of any bytes keep their order in scans and lists) {
+  const std::vector<std::string> names{"",      {"\0", 1}, {"\0\0", 2}, {"\0\xff", 2}, "a",    {"a\0", 2},
+                                       "a\x01", "a\xff",   "a\xff\xff", "b",           "\xff", "\xff\xff"};
+  auto rules = script_rules();
+  name_range wanted;
+  rules.query = [&](const machine_query&, const partition_rows& rows) {
+    std::vector<std::string> listed, scanned;
+    rows.list(wanted, {}, [&](const row& each) { return listed.emplace_back(each.name), true; });
+    rows.of(request_key::of_hash(key_hash_max)).scan(wanted, [&](const row& each) {
+      return scanned.emplace_back(each.name), true;
+    });
+    CAF_CHECK(listed == scanned);
+    return encode(listed);
+  };
+  direct_store x{rules};
+  for (const auto& name : names)
+    x.apply(key_hash_max, {put(name, "")});
+  for (const auto& prefix : names)
+    for (const auto& first : names)
+      for (const auto& end : names) {
+        wanted = {prefix, first, end};
+        auto expected = names;
+        std::erase_if(expected,
+                      [&](auto& n) { return !n.starts_with(prefix) || n < first || (!end.empty() && n >= end); });
+        CAF_REQUIRE(decode<std::vector<std::string>>(x.list()).value() == expected);
+      }
+  CAF_CHECK(contains(thrown_by([&] { x.list(one, hash_range{0, 5}); }), "is not among the keys [0, 5]"));
+}
+
+CAF_TEST(a list passes over a limited number of other rows) {
+  auto rules = script_rules();
+  std::optional<std::string> next;
+  rules.query = [&, whole = rules.query](const machine_query& asked, const partition_rows& rows) {
+    next = rows.list({}, {}, [](const row&) { return true; });
+    return whole(asked, rows);
+  };
+  direct_store x{rules};
+  script many;
+  for (std::size_t i = 0; i < row_storage::passed_rows_max + 1; ++i)
+    many.push_back(put(std::to_string(100'000 + i), ""));
+  x.apply(1, many);
+  x.apply(2, {put("z", "own"), {verb::put, "y", "not listed"}});
+  CAF_CHECK_EQUAL(x.list(one, hash_range{2, 2}), "z=own ");
+  CAF_CHECK(next == "110000");
+}
+
+CAF_TEST(results are stored until the log has kept them and a repeated entry changes nothing) {
+  direct_store x;
+  auto first = x.apply(1, {{verb::get, "a"}, put("a", "1")}).results.at(0);
+  x.apply(1, {put("b", "2")});
+  auto refusal = x.apply(1, {{verb::refuse}}).results.at(0);
+  x.restart();
+  CAF_CHECK((x.open().results == stored_results{{}, {first, refusal}}));
+  auto before = x.records();
+  x.results_kept = log_index{2};
+  auto last = x.apply(1, {{verb::get, "a"}, put("a", "2")}).results.at(0);
+  CAF_CHECK((x.open().results == stored_results{log_index{2}, {refusal, last}}));
+  CAF_CHECK(x.records() == before);
+  --x.last[one];
+  CAF_CHECK(x.apply(1, {{verb::get, "a"}, put("a", "3")}).results.at(0) == last);
+  CAF_CHECK_EQUAL(x.list(), "a=2 b=2 ");
+}
+
+CAF_TEST(a partition keeps the cluster of its first entry) {
+  direct_store x;
+  x.open(one, 5);
+  CAF_CHECK(x.open(one, 6).cluster == 6);
+  x.apply(1, {put("a", "1")});
+  x.restart();
+  CAF_CHECK(x.open(one, 7).cluster == 6);
+  x.at().handle(drop_partition{one});
+  CAF_CHECK(x.open(one, 7).cluster == 7);
+  CAF_CHECK(x.records() == 1);
+}
+
+CAF_TEST(a put over an existing row costs one read and at most two writes) {
+  constexpr std::uint64_t rows = 100;
+  direct_store x;
+  auto all = [&](std::uint64_t first, const std::string& value) {
+    apply_entries message{one, {}};
+    for (std::uint32_t i = 0; i < rows; ++i)
+      message.entries.push_back(entry_of(first + i, i << 20, {{verb::get, "k"}, put("k", value)}));
+    return message;
+  };
+  x.at().handle(all(1, "old"));
+  auto written = x.shared->db.operations();
+  auto* counts = rocksdb::get_perf_context();
+  counts->Reset();
+  x.at().handle(all(1 + rows, "longer"));
+  CAF_CHECK_EQUAL(counts->get_from_memtable_count, rows);
+  CAF_CHECK_EQUAL(counts->seek_on_memtable_count, 0u);
+  CAF_CHECK(x.shared->db.operations() - written == 2 * rows + 2); // with the head and the results
+  written = x.shared->db.operations();
+  x.at().handle(all(1 + 2 * rows, "equals"));
+  CAF_CHECK(x.shared->db.operations() - written == rows + 2);
+}
+
+CAF_TEST(the size is exact and the middle halves it) {
+  direct_store x;
+  CAF_CHECK(x.open().state_bytes == 1 && x.open().middle == state_middle{});
+  for (auto i = 0; i < 200; ++i)
+    CAF_REQUIRE(x.apply(70'000, {put("k", std::string(60'000, 'x'))}).state_bytes == 60'033);
+  CAF_CHECK((x.open().middle == state_middle{65'536, 0}));
+  x.apply(70'000, {erase("k")});
+  std::mt19937 random{1};
+  std::map<std::uint32_t, std::uint64_t> sizes;
+  applied answer;
+  for (auto i = 0; i < 1000; ++i) {
+    auto key_hash = static_cast<std::uint32_t>(random() % 3'000'000);
+    std::string value(key_hash < 500'000 ? 5000 : 10, 'x');
+    answer = x.apply(key_hash, {put("k", value)});
+    sizes[key_hash] = 33 + value.size();
+  }
+  auto below = [&](std::uint32_t end) {
+    std::uint64_t sum = 0;
+    for (auto [key_hash, size] : sizes)
+      sum += key_hash < end ? size : 0;
+    return sum;
+  };
+  CAF_CHECK(answer.state_bytes == below(any_key) && answer.middle.bytes_below == below(answer.middle.key_hash));
+  CAF_CHECK(answer.middle.bytes_below > answer.state_bytes * 4 / 10);
+  CAF_CHECK(answer.middle.bytes_below < answer.state_bytes * 6 / 10);
+  CAF_CHECK(x.drop({100'001, 400'002}).state_bytes == below(any_key) - below(400'003) + below(100'001));
+  auto size = x.open().state_bytes;
+  x.restart();
+  CAF_CHECK(x.open().state_bytes == size);
+}
+
+CAF_TEST(the reported durable index survives a power failure) {
+  direct_store x;
+  for (std::uint64_t i = 1; i <= 30; ++i) {
+    auto durable = x.apply(1, {put("k", std::to_string(i))}).durable_index;
+    CAF_CHECK(durable == log_index{(i - 1) / 7 * 7});
+    direct_store copy; // the files have what was synced, and the rest is in the memory of the process
+    copy.shared.reset();
+    std::filesystem::remove_all(copy.directory / "store");
+    std::filesystem::copy(x.directory / "store", copy.directory / "store");
+    copy.restart();
+    CAF_CHECK(copy.open().index == durable);
+    CAF_CHECK_EQUAL(copy.list(), durable ? "k=" + to_string(durable) + " " : "");
+    if (i % 7 == 0)
+      x.shared->db.sync();
+  }
+}
+
+CAF_TEST(many entries or many bytes ask for a sync at once) {
+  direct_store x;
+  auto& db = x.shared->db;
+  CAF_CHECK(!db.sync_delay());
+  x.apply(1, {put("k", "")});
+  CAF_CHECK(db.sync_delay() > duration{});
+  x.last[one] += 5000;
+  x.apply(1, {put("k", "")});
+  CAF_CHECK(db.sync_delay() == duration{});
+  db.sync();
+  CAF_CHECK(!db.sync_delay());
+  x.apply(1, {put("k", std::string(least_memory / 8, 'x'))});
+  CAF_CHECK(db.sync_delay() == duration{});
+}
+
+CAF_TEST(the space of replaced and dropped values becomes free) {
+  direct_store x;
+  const std::string value(60'000, 'x');
+  auto write = [&](std::uint32_t key_hash) {
+    x.apply(key_hash, {put("k", value)});
+    if (x.shared->db.sync_delay() == duration{})
+      x.shared->db.sync();
+  };
+  auto shrinks_to = [&](std::uintmax_t most) {
+    return test::eventually([&] {
+      x.apply(0, {put("small", "")});
+      x.shared->db.sync();
+      return size_of_files(x.directory / "store") < most;
+    });
+  };
+  for (std::uint32_t i = 0; i < 2000; ++i) // each file also has a value that stays
+    write(i % 10 == 0 ? i : 1);
+  CAF_CHECK(shrinks_to(30'000'000));
+  x.drop({1, 1900});
+  CAF_CHECK(shrinks_to(5'000'000));
+}
+
+CAF_TEST(the space of removed values becomes free without further writes) {
+  for (std::uint32_t rows : {60, 400}) { // before and after the first compaction
+    direct_store x;
+    auto& db = x.shared->db;
+    for (std::uint32_t i = 0; i < rows; ++i) {
+      x.apply(i % 10 == 0 ? i : 1000 + i, {put("k", std::string(60'000, 'x'))}); // each file has a value that stays
+      if (db.sync_delay() == duration{})
+        db.sync();
+    }
+    x.drop({1000, 2000});
+    CAF_CHECK(test::eventually([&] { // as the actor does
+      db.sync();
+      return !db.sync_delay();
+    }));
+    CAF_CHECK(test::eventually([&] { return size_of_files(x.directory / "store") < rows * 9'000 + 1'500'000; }));
+    CAF_CHECK_EQUAL(x.open().state_bytes, rows / 10 * 60'033);
+  }
+}
+
+// -- deadlines ------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a worker learns the next deadline and is woken only by an earlier one) {
+  direct_store x;
+  due_driver worker{x, {0, 9}};
+  CAF_CHECK(!worker.look().next);
+  x.apply(10, {put("foreign", "", 1s)});
+  CAF_CHECK_EQUAL(worker.wakes, 0);
+  x.apply(1, {put("a", "", 5s), put("never", "", duration::max() / 2)});
+  CAF_CHECK_EQUAL(worker.wakes, 1);
+  CAF_CHECK(worker.look().next == 5s + 1us);
+  x.apply(1, {put("b", "", 6s), put("a", "", 7s)});
+  CAF_CHECK_EQUAL(worker.wakes, 1);
+  x.now = 6s;
+  CAF_CHECK(worker.look().proposals.empty());
+  x.now = 6s + 1us;
+  CAF_CHECK(worker.look().proposals.size() == 1);
+  CAF_CHECK_EQUAL(x.list(), "a= foreign= never= ");
+  x.now = 500ms; // a recovery sets the steady time back
+  x.apply(1, {put("c", "", 100ms)});
+  CAF_CHECK_EQUAL(worker.wakes, 2);
+  x.now = 601ms;
+  worker.look();
+  CAF_CHECK_EQUAL(x.list(), "a= foreign= never= ");
+}
+
+CAF_TEST(due rows come in bounded steps and their deleted keys are not read again) {
+  direct_store x;
+  due_driver worker{x};
+  script many;
+  for (auto i = 0; i < 3000; ++i)
+    many.push_back(put(std::to_string(i), "", 1s));
+  x.apply(0, many);
+  for (std::uint32_t i = 1; i <= 1000; ++i)
+    x.apply(i, {put("k", "", 1s)});
+  x.now = 2s;
+  auto steps = 0;
+  for (auto work = worker.look(); work.next; work = worker.look(), ++steps) {
+    for (const auto& each : work.proposals)
+      CAF_REQUIRE(decode<script>(each.payloads[0]).value().size() <= 256);
+    CAF_REQUIRE(work.proposals.size() <= 128);
+    x.now = *work.next;
+  }
+  CAF_CHECK(steps < 25 && x.open().state_bytes == 1);
+  rocksdb::get_perf_context()->Reset();
+  x.apply(0, {put("late", "", 1s)});
+  for (auto work = worker.look(); work.next; work = worker.look())
+    x.now = *work.next;
+  CAF_CHECK(x.open().state_bytes == 1);
+  CAF_CHECK(rocksdb::get_perf_context()->internal_delete_skipped_count < 10);
+}
+
+CAF_TEST(rows that stay due get growing pauses and delay no others) {
+  for (const auto* kind : {"stubborn", "refusing", "throwing"}) {
+    direct_store x;
+    due_driver worker{x};
+    for (std::uint32_t i = 1; i <= 300; ++i)
+      x.apply(i, {put("bad", kind, 1ms)});
+    x.apply(1, {put("good", "", 9s)});
+    auto steps = 0;
+    auto work = worker.look();
+    for (; !work.is_stuck && steps < 100; work = worker.look(), ++steps) {
+      CAF_REQUIRE(x.list(one, {}, "good").empty() == (x.now > 9s));
+      x.now = work.next.value();
+    }
+    CAF_CHECK(work.is_stuck && x.now > 20s);
+  }
+}

@@ -1,0 +1,93 @@
+/// A store with its own threads, and a test that sends it the messages of a node.
+#pragma once
+
+#include <rocksdb/env.h>
+
+#include <future>
+#include <thread>
+
+#include "tests/support/system_config.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/unit/store/script_rules.hpp"
+
+namespace store_test {
+
+/// Returns when no store has the folder open.
+inline void await_closed(const std::string& folder) {
+  for (rocksdb::FileLock* lock = nullptr; lock == nullptr && std::filesystem::exists(folder); std::this_thread::yield())
+    if (rocksdb::Env::Default()->LockFile(folder + "/LOCK", &lock).ok())
+      rocksdb::Env::Default()->UnlockFile(lock).PermitUncheckedError();
+}
+
+class threaded_store {
+public:
+  explicit threaded_store(std::unique_ptr<rocksdb::Env> env = {}, store_rules rules = script_rules())
+    : env_{std::move(env)},
+      rules_{std::move(rules)} {}
+
+  ~threaded_store() {
+    end();
+  }
+
+  result<done> start() {
+    end();
+    auto opened = open_store(system, {folder(), least_memory, true, env_.get()}, rules_);
+    if (!opened)
+      return opened.error();
+    machine = machine_handle{*opened}.divisible;
+    return done{};
+  }
+
+  /// Releases the last handle, and returns when the database is closed.
+  void end() {
+    machine = nullptr;
+    await_closed(folder());
+  }
+
+  /// Returns when the store has the question. An error has the text of its exception.
+  template <class Answer, class Question>
+  std::future<result<Answer>> send(Question question) {
+    std::promise<void> sent;
+    auto has_sent = sent.get_future();
+    auto answer = std::async(std::launch::async, [this, question, sent = std::move(sent)]() mutable {
+      caf::scoped_actor self{system};
+      auto open = self->request(machine, caf::infinite, std::move(question));
+      sent.set_value();
+      result<Answer> found{failure{status::errored, {}}};
+      open.receive([&](Answer& x) { found = std::move(x); },
+                   [&](const caf::error& why) {
+                     found = failure{status::errored, cafx::thrown_text(why).value_or("no exception")};
+                   });
+      return found;
+    });
+    has_sent.wait();
+    return answer;
+  }
+
+  template <class Answer, class Question>
+  result<Answer> ask(Question question) {
+    return send<Answer>(std::move(question)).get();
+  }
+
+  /// Returns the listed rows, or the text of the error.
+  std::string list(partition_id id) {
+    auto found = ask<machine_answer>(machine_query{id, {}});
+    return found ? std::string{found->payload.view()} : found.error().message;
+  }
+
+  [[nodiscard]] std::string folder() const {
+    return directory_ / "store";
+  }
+
+private:
+  test::temporary_directory directory_{true};
+  std::unique_ptr<rocksdb::Env> env_;
+  store_rules rules_;
+  test::plain_config config_;
+
+public:
+  caf::actor_system system{config_};
+  divisible_state_machine machine;
+};
+
+} // namespace store_test

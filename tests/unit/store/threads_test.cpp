@@ -1,0 +1,234 @@
+/// The store as an actor with its own threads: conformance, independent partitions, and its folder.
+#define CAF_SUITE store_threads
+
+#include <caf/test/unit_test.hpp>
+
+#include <rocksdb/db.h>
+#include <rocksdb/file_system.h>
+
+#include <condition_variable>
+#include <set>
+
+#include "actors/store/store_actor.hpp"
+#include "kommander/testing/machine_conformance.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/text.hpp"
+#include "tests/unit/store/threaded_store.hpp"
+
+using namespace store_test;
+using namespace std::chrono_literals;
+using kommander::test::contains;
+
+namespace {
+
+/// Holds threads while it is closed.
+class barrier {
+public:
+  void pass() {
+    std::unique_lock guard{mutex_};
+    ++held_;
+    opened_.wait(guard, [this] { return !is_closed_; });
+    --held_;
+  }
+
+  void set_closed(bool is_closed) {
+    std::lock_guard guard{mutex_};
+    is_closed_ = is_closed;
+    opened_.notify_all();
+  }
+
+  bool holds(std::size_t threads) {
+    return test::eventually([&] {
+      std::lock_guard guard{mutex_};
+      return held_ == threads;
+    });
+  }
+
+private:
+  std::mutex mutex_;
+  std::condition_variable opened_;
+  bool is_closed_ = false;
+  std::size_t held_ = 0;
+};
+
+/// An entry with the key hash 0 passes the barrier.
+store_rules rules_with(barrier& gate) {
+  auto rules = script_rules();
+  rules.apply = [&gate](const entry& next, entry_rows& rows) {
+    if (next.key_hash == 0)
+      gate.pass();
+    return run_script(next, rows);
+  };
+  return rules;
+}
+
+/// The first read of a blob file and the creation of a table file pass their barriers.
+class slow_files final : public rocksdb::FileSystemWrapper {
+public:
+  slow_files(barrier& reads, barrier& writes)
+    : FileSystemWrapper{rocksdb::FileSystem::Default()},
+      reads_{reads},
+      writes_{writes} {}
+
+  const char* Name() const override {
+    return "kommander.slow_files";
+  }
+
+  rocksdb::IOStatus NewRandomAccessFile(const std::string& name, const rocksdb::FileOptions& options,
+                                        std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
+                                        rocksdb::IODebugContext* debug) override {
+    if (name.ends_with(".blob"))
+      reads_.pass();
+    return target()->NewRandomAccessFile(name, options, file, debug);
+  }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    if (name.ends_with(".sst"))
+      writes_.pass();
+    return target()->NewWritableFile(name, options, file, debug);
+  }
+
+private:
+  barrier& reads_;
+  barrier& writes_;
+};
+
+apply_entries single(partition_id id, std::uint64_t index, std::uint32_t key_hash, std::string value = {}) {
+  return {id, {entry_of(index, key_hash, {put("k", std::move(value))})}};
+}
+
+} // namespace
+
+CAF_TEST(the store passes the conformance cases) {
+  test::temporary_directory directory{true};
+  test::plain_config config;
+  caf::actor_system system{config};
+  testing::machine_conformance_fixture with;
+  with.system = &system;
+  with.start = [&](caf::actor_system& home, std::size_t number) -> machine_handle {
+    return open_store(home, {directory / std::to_string(number)}, script_rules()).value();
+  };
+  with.clear = [&] {
+    for (const auto* number : {"1", "2"}) {
+      await_closed(directory / number);
+      std::filesystem::remove_all(directory / number);
+    }
+  };
+  with.make_entry = [](std::uint64_t number) {
+    auto name = std::to_string(number % 7);
+    const std::vector<script> kinds{{erase(name)},
+                                    {put(name, std::to_string(number), std::chrono::milliseconds{number % 30})},
+                                    {{verb::get, name}, put(name, "swapped"), put("other", "also")},
+                                    {put(name, "undone"), {verb::refuse}},
+                                    {put(name, std::to_string(number))}};
+    return entry_of(number, route_key(std::to_string(number % 3)), kinds[number % 5]);
+  };
+  with.questions.emplace_back();
+  for (const auto& each : testing::machine_conformance_cases()) {
+    CAF_MESSAGE(each.name);
+    CAF_CHECK_EQUAL(each.run(with), "");
+  }
+  with.clear();
+}
+
+CAF_TEST(a blocked entry delays only its own partition) {
+  barrier gate;
+  threaded_store x{{}, rules_with(gate)};
+  CAF_REQUIRE(x.start().ok());
+  gate.set_closed(true);
+  auto blocked = x.send<applied>(single(one, 1, 0, "first"));
+  CAF_CHECK(gate.holds(1));
+  auto behind = x.send<machine_answer>(machine_query{one, {}});
+  std::uint64_t index = 0; // the other partition also gets its syncs
+  CAF_CHECK(test::eventually([&] { return x.ask<applied>(single(two, ++index, 1))->durable_index > log_index{}; }));
+  gate.set_closed(false);
+  CAF_CHECK(blocked.get().ok());
+  CAF_CHECK(behind.get().value().payload.view() == "k=first ");
+}
+
+CAF_TEST(a blocked export and a blocked import delay only their own partitions) {
+  constexpr partition_id three{3};
+  barrier reads, writes;
+  threaded_store x{rocksdb::NewCompositeEnv(std::make_shared<slow_files>(reads, writes))};
+  CAF_REQUIRE(x.start().ok());
+  CAF_REQUIRE(x.ask<applied>(single(three, 1, 1, std::string(5000, 'x'))).ok());
+  CAF_REQUIRE(x.start().ok());
+  CAF_REQUIRE(x.ask<applied>(single(one, 1, 1)).ok());
+  reads.set_closed(true);
+  auto exported = x.send<state_chunk>(export_state{three, 1, {}, {}, 1 << 20});
+  CAF_CHECK(reads.holds(1));
+  writes.set_closed(true);
+  auto imported = x.send<import_result>(import_state{two, 1, log_index{1}, 0, {}, true});
+  CAF_CHECK(writes.holds(1));
+  CAF_CHECK(x.ask<applied>(single(one, 2, 1, "goes on")).ok());
+  CAF_CHECK(imported.wait_for(0s) == std::future_status::timeout);
+  reads.set_closed(false);
+  writes.set_closed(false);
+  CAF_CHECK(exported.get().value().last && imported.get().value().ok);
+}
+
+CAF_TEST(a thousand partitions share a bounded number of threads) {
+  barrier gate;
+  std::mutex mutex;
+  std::set<std::thread::id> threads;
+  auto rules = rules_with(gate);
+  rules.apply = [&, inner = rules.apply](const entry& next, entry_rows& rows) {
+    auto said = inner(next, rows);
+    std::lock_guard guard{mutex};
+    threads.insert(std::this_thread::get_id());
+    return said;
+  };
+  threaded_store x{{}, rules};
+  CAF_REQUIRE(x.start().ok());
+  gate.set_closed(true);
+  caf::scoped_actor self{x.system};
+  for (std::uint64_t id = 1; id <= 1000; ++id)
+    self->send(x.machine, single(partition_id{id}, 1, 0));
+  CAF_CHECK(gate.holds(row_storage::threads_max));
+  gate.set_closed(false);
+  for (auto answers = 0; answers < 1000; ++answers)
+    self->receive([](const applied& answer) { CAF_REQUIRE(answer.state_bytes == 33); });
+  std::lock_guard guard{mutex};
+  CAF_CHECK(threads.size() == row_storage::threads_max);
+}
+
+CAF_TEST(a blocked partition holds a limited number of queries) {
+  barrier gate;
+  threaded_store x{{}, rules_with(gate)};
+  CAF_REQUIRE(x.start().ok());
+  gate.set_closed(true);
+  auto blocked = x.send<applied>(single(one, 1, 0));
+  caf::scoped_actor self{x.system};
+  for (std::size_t i = 1; i < row_storage::waiting_messages_max; ++i)
+    self->send(x.machine, machine_query{one, {}});
+  CAF_CHECK(contains(x.list(one), "repeat the query later"));
+  gate.set_closed(false);
+  for (std::size_t i = 1; i < row_storage::waiting_messages_max; ++i)
+    self->receive([](const machine_answer&) {});
+  CAF_CHECK_EQUAL(x.list(one), "k= ");
+}
+
+CAF_TEST(the folder is private and a wrong one is refused with its name) {
+  threaded_store x;
+  CAF_REQUIRE(x.start().ok());
+  CAF_CHECK(std::filesystem::status(x.folder()).permissions() == std::filesystem::perms::owner_all);
+  x.end();
+  auto refusal = [&](const store_options& options, const store_rules& rules = script_rules()) {
+    auto opened = open_store(x.system, options, rules);
+    return opened ? std::string{} : opened.error().message;
+  };
+  auto others = script_rules();
+  others.name = "others";
+  CAF_CHECK(contains(refusal({x.folder()}, others), "the rows of \"scripts\", but the rules are \"others\""));
+  CAF_CHECK(contains(refusal({"/proc/no/such/place"}), "the store in /proc/no/such/place"));
+  CAF_CHECK(contains(refusal({x.folder(), least_memory - 1}), "at least 8388608"));
+  CAF_CHECK(contains(refusal({x.folder()}, {}), "no apply"));
+  rocksdb::Options options;
+  options.create_if_missing = true;
+  rocksdb::DB* foreign = nullptr;
+  CAF_REQUIRE(rocksdb::DB::Open(options, x.folder() + "2", &foreign).ok());
+  CAF_CHECK(std::unique_ptr<rocksdb::DB> { foreign } -> Put({}, "a", "b").ok());
+  CAF_CHECK(contains(refusal({x.folder() + "2"}), "another database"));
+}
