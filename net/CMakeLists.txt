@@ -18,10 +18,14 @@ kommander_folder(discovery USES net COLD
          discovery/multicast_core.cpp discovery/multicast_socket.cpp discovery/packet.cpp discovery/resolve.cpp
          discovery/worker.cpp middleman/client_port.cpp client/find_listening.cpp client/refused_connections.cpp)
 kommander_folder(http USES security COLD
-  ACTORS http/access.cpp http/changing.cpp http/cluster_view.cpp http/connection.cpp http/copying.cpp http/event_streams.cpp
-         http/node_access.cpp http/open_port.cpp http/page.cpp http/problem.cpp http/reading.cpp http/request_head.cpp
-         http/routes.cpp http/server.cpp http/values.cpp)
-target_link_libraries(kommander_http PRIVATE CppHttplib::CppHttplib nlohmann_json::nlohmann_json)
+  ACTORS http/access.cpp http/changing.cpp http/cluster_view.cpp http/copying.cpp http/event_streams.cpp http/node_access.cpp
+         http/open_port.cpp http/page.cpp http/port.cpp http/problem.cpp http/reading.cpp http/route_table.cpp http/routes.cpp
+         http/schemas.cpp http/values.cpp http/wire.cpp http/work_lane.cpp)
+target_link_libraries(kommander_http PRIVATE Boost::headers nlohmann_json::nlohmann_json)
+# Boost is slow to compile, so its two files stand alone and know no CAF. ThreadSanitizer does not support Asio's fences, and its
+# mutexes make them unnecessary. Clang refuses old releases of Boost.DateTime.
+set_source_files_properties(http/port.cpp http/wire.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON
+                            COMPILE_DEFINITIONS "BOOST_ASIO_DISABLE_FENCED_BLOCK;BOOST_ASIO_DISABLE_BOOST_DATE_TIME")
 # The page becomes a text in the library.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS http/page.html)
 file(READ http/page.html page)

@@ -24,8 +24,9 @@ enum class http_right : std::uint8_t {
 
 struct http_request {
   std::string method;
-  std::vector<std::string> path;              ///< Values of the route's placeholders, decoded.
-  std::map<std::string, std::string> query;   ///< Parameters after the '?', decoded.
+  std::vector<std::string> path; ///< Values of the route's placeholders, decoded.
+  std::map<std::string, std::string>
+    query; ///< Parameters after the '?', decoded. Values of an array are joined by ','.
   std::map<std::string, std::string> headers; ///< By their names in lower case. Repeated ones are joined by ", ".
   std::string body;
 };
@@ -37,7 +38,8 @@ struct http_response {
   std::vector<std::pair<std::string, std::string>> headers = {};
 };
 
-/// Returns an error as `application/problem+json` (RFC 9457). `status` 0: the one that fits `why.code`.
+/// Returns an error as `application/problem+json` (RFC 9457). `status` 0: the one that fits `why.code`. One below
+/// 400 becomes 500.
 http_response http_error(const failure& why, int status = 0);
 
 /// Way to the visitor of one request, for any thread. No function blocks. If the last reference ends without an answer, the
@@ -46,32 +48,33 @@ class http_reply {
 public:
   virtual ~http_reply() = default;
 
-  /// Sends the answer. Later calls have no effect.
+  /// Sends the answer. Later calls have no effect. A stream breaks off instead, and the visitor sees that it is incomplete.
+  /// An invalid status or header gives 500.
   virtual void send(http_response answer) = 0;
 
   /// Sends the head of an answer without an end, such as `text/event-stream`, with `head.body` as its first piece. The port keeps an
-  /// idle event stream open by comments. With too many streams, the visitor gets 503 instead, and the stream counts as closed.
+  /// idle event stream open by comments between its pieces. With too many streams, the visitor gets 503 instead, and the stream counts as closed.
   virtual void begin_stream(http_response head) = 0;
 
   /// Adds a piece to the stream. `sent` runs when the piece has left, on a thread of the port, and never after the stream has closed.
-  /// The port closes a stream that has too many unsent bytes, so wait for `sent`.
+  /// The port closes a stream with more than 8 MiB of unsent pieces, so wait for `sent`.
   virtual void write(std::string piece, std::function<void()> sent = {}) = 0;
 
   /// Ends the stream after its pieces.
   virtual void end_stream() = 0;
 
   /// Runs `closed` once, on a thread of the port, when the request or stream has ended for any cause, also if it already has. The
-  /// port then releases all functions that it has got through this object.
+  /// port then releases all functions that it has got through this object. After the end of the port, the caller runs `closed`.
   virtual void on_close(std::function<void()> closed) = 0;
 };
 
 struct http_route {
-  std::string method; ///< "GET" includes "HEAD".
+  std::string method; ///< "GET", which includes "HEAD", or "POST", "PUT", "PATCH" or "DELETE".
   std::string path;   ///< `{name}` stands for one part. `{name...}`, at the end, stands for the rest, with its slashes.
   http_right right = http_right::reading;
   /// Operation Object of OpenAPI 3.0, in JSON. The port refuses query parameters that it does not list, and adds its own errors.
   std::string openapi;
-  /// Runs on a thread of the port, and must not block. An exception becomes the answer 500.
+  /// Must not block: one thread of the port runs all handlers, and all their callbacks. An exception becomes the answer 500.
   std::function<void(http_request request, std::shared_ptr<http_reply> reply)> handle;
   std::size_t body_bytes_max = std::size_t{64} << 10; ///< Maximum size of the body. A larger one gets 413.
 };

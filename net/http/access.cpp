@@ -13,20 +13,21 @@ std::string host_in(const std::string& header) {
   return header.substr(0, header.rfind(':'));
 }
 
-/// The value of `Origin` is the scheme and the host of the page that sends the request.
-bool is_from_elsewhere(const httplib::Request& request) {
-  auto origin = request.get_header_value("Origin");
-  auto site = request.get_header_value("Sec-Fetch-Site");
+/// The value of `Origin` is the scheme and the host of the page that sends the request. A browser sends it with each
+/// method besides GET and HEAD, so the type of the body does not matter.
+bool is_from_elsewhere(const http_request& request) {
+  auto origin = header_of(request, "origin");
+  auto site = header_of(request, "sec-fetch-site");
   auto host = origin.find("://");
-  if (!origin.empty() && (host == std::string::npos || origin.substr(host + 3) != request.get_header_value("Host")))
+  if (!origin.empty() && (host == std::string::npos || origin.substr(host + 3) != header_of(request, "host")))
     return true;
   return !site.empty() && site != "same-origin" && site != "none";
 }
 
 /// Compares hashes, because the duration of a comparison would show the length of the token.
-bool has_token(const httplib::Request& request, const std::string& token) {
+bool has_token(const http_request& request, const std::string& token) {
   const std::string scheme = "Bearer ";
-  auto shown = request.get_header_value("Authorization");
+  auto shown = header_of(request, "authorization");
   key_array expected{};
   key_array found{};
   return !token.empty() && shown.starts_with(scheme) && hash_of({token}, expected)
@@ -36,12 +37,17 @@ bool has_token(const httplib::Request& request, const std::string& token) {
 
 } // namespace
 
-std::optional<problem> refuse_request(const httplib::Request& request, http_right needed, const access_rules& rules,
+std::string header_of(const http_request& request, const std::string& name) {
+  auto found = request.headers.find(name);
+  return found != request.headers.end() ? found->second : std::string{};
+}
+
+std::optional<problem> refuse_request(const http_request& request, http_right needed, const access_rules& rules,
                                       bool has_certificate) {
-  if (needed == http_right::none)
+  if (needed == http_right::none && (request.method == "GET" || request.method == "HEAD"))
     return std::nullopt;
   // A page elsewhere can give its own name the address of this node. Its requests then have that name.
-  auto host = host_in(request.get_header_value("Host"));
+  auto host = host_in(header_of(request, "host"));
   if (rules.mode == auth_mode::disabled && !rules.encrypted && !is_numeric_address(host) && host != "localhost"
       && !rules.hosts.contains(host))
     return bad_input("the host \"" + host
@@ -49,9 +55,8 @@ std::optional<problem> refuse_request(const httplib::Request& request, http_righ
                      421);
   if (is_from_elsewhere(request))
     return bad_input("the request comes from a web page of another site, which must not use this node", 403);
-  if (request.method == "POST" && !request.get_header_value("Content-Type").starts_with("application/json"))
-    return bad_input("the body must be JSON: send Content-Type: application/json", 415);
-  if (rules.mode != auth_mode::disabled && !has_certificate && !has_token(request, rules.token))
+  if (needed != http_right::none && rules.mode != auth_mode::disabled && !has_certificate
+      && !has_token(request, rules.token))
     return bad_input(rules.mode == auth_mode::mutual_tls
                        ? "the request needs a certificate of a client or node, or the token of this port: send "
                          "Authorization: Bearer and the token"

@@ -5,19 +5,10 @@
 #include <set>
 #include <string>
 
-#include <httplib.h>
-
 #include "kommander/config.hpp"
 #include "net/http/problem.hpp"
 
 namespace kommander::net {
-
-/// Right that a request needs.
-enum class http_right : std::uint8_t {
-  none,           ///< Probes, and the page, which has no data of its own.
-  reading,        ///< Status, proposals and queries.
-  administration, ///< Changes of leaders, partitions and members, and the settings.
-};
 
 struct access_rules {
   auth_mode mode = auth_mode::disabled;
@@ -27,8 +18,11 @@ struct access_rules {
   std::set<std::string> hosts; ///< Names of this node, besides addresses and localhost.
 };
 
+/// `name` is in lower case. Empty: the request lacks the header.
+std::string header_of(const http_request& request, const std::string& name);
+
 /// Returns the reason to refuse a request; unset: it is allowed. `has_certificate`: true if the client has shown one.
-std::optional<problem> refuse_request(const httplib::Request& request, http_right needed, const access_rules& rules,
+std::optional<problem> refuse_request(const http_request& request, http_right needed, const access_rules& rules,
                                       bool has_certificate);
 
 } // namespace kommander::net

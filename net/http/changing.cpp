@@ -174,31 +174,48 @@ http_answer leave(const http_services& services, const http_question& question) 
   return change_members(services, leave_cluster(question.body.time(60s)));
 }
 
-constexpr auto administration = http_right::administration;
+constexpr own_route change_route(std::string_view path, decltype(own_route::answer) answer, std::string_view fields,
+                                 std::string_view result, std::string_view summary) {
+  return {"POST", path, http_right::administration, http_work::change, answer, fields, result, summary};
+}
 
-constexpr http_route change_table[] = {
-  {"POST", "/v1/partitions", administration, "id first last replication_factor timeout_ms", create},
-  {"POST", "/v1/partitions/{}/remove", administration, "allow_unowned_range force timeout_ms", remove},
-  {"POST", "/v1/partitions/{}/split", administration, "boundary target unrouted application_moves_data timeout_ms",
-   split},
-  {"POST", "/v1/partitions/{}/merge", administration, "source application_moves_data timeout_ms", merge},
-  {"POST", "/v1/partitions/{}/replication-factor", administration, "factor timeout_ms", replicate},
-  {"POST", "/v1/partitions/{}/transfer", administration, "target", transfer},
-  {"POST", "/v1/partitions/{}/step-down", administration, "", give_up},
-  {"POST", "/v1/partitions/{}/reseed", administration, "timeout_ms", replace_state},
-  {"POST", "/v1/partitions/{}/preferred-leader", administration, "node zone timeout_ms", prefer},
-  {"POST", "/v1/preferred-leader", administration, "node zone timeout_ms", prefer_for_all},
-  {"POST", "/v1/replication-factor", administration, "factor timeout_ms", replicate_all},
-  {"POST", "/v1/operations/{}/cancel", administration, "timeout_ms", cancel},
-  {"POST", "/v1/members/{}/remove", administration, "timeout_ms", remove_named},
-  {"POST", "/v1/members/{}/drain", administration, "timeout_ms", drain},
-  {"POST", "/v1/members/{}/maintenance", administration, "on timeout_ms", maintain},
-  {"POST", "/v1/leave", administration, "timeout_ms", leave},
+constexpr std::string_view only_time = "timeout_ms:number";
+constexpr std::string_view factor_fields = "factor:number timeout_ms:number";
+constexpr std::string_view preference_fields = "node:text zone:text timeout_ms:number";
+
+constexpr own_route change_table[] = {
+  change_route("/v1/partitions", create,
+               "id:number first:number last:number replication_factor:number timeout_ms:number", "Change",
+               "Creates a partition"),
+  change_route("/v1/partitions/{id}/remove", remove, "allow_unowned_range:flag force:flag timeout_ms:number", "Change",
+               "Removes a partition with its data"),
+  change_route("/v1/partitions/{id}/split", split,
+               "boundary:number target:number unrouted:flag application_moves_data:flag timeout_ms:number", "Change",
+               "Splits a partition"),
+  change_route("/v1/partitions/{id}/merge", merge, "source:number application_moves_data:flag timeout_ms:number",
+               "Change", "Merges the source into this partition"),
+  change_route("/v1/partitions/{id}/replication-factor", replicate, factor_fields, "Change",
+               "Sets the number of replicas of a partition"),
+  change_route("/v1/partitions/{id}/transfer", transfer, "target:text", "Done", "Transfers the leadership"),
+  change_route("/v1/partitions/{id}/step-down", give_up, "", "Done", "Ends the leadership of this node"),
+  change_route("/v1/partitions/{id}/reseed", replace_state, only_time, "Done",
+               "Replaces the state of this replica by that of the leader"),
+  change_route("/v1/partitions/{id}/preferred-leader", prefer, preference_fields, "Change",
+               "Sets or ends the preferred leader of a partition"),
+  change_route("/v1/preferred-leader", prefer_for_all, preference_fields, "Change",
+               "Sets or ends the preferred leader of all partitions"),
+  change_route("/v1/replication-factor", replicate_all, factor_fields, "Change", "Sets the usual number of replicas"),
+  change_route("/v1/operations/{id}/cancel", cancel, only_time, "Change", "Cancels a split or a merge"),
+  change_route("/v1/members/{name}/remove", remove_named, only_time, "Done", "Removes a member"),
+  change_route("/v1/members/{name}/drain", drain, only_time, "Done", "Transfers all leaderships of a member"),
+  change_route("/v1/members/{name}/maintenance", maintain, "on:flag timeout_ms:number", "Done",
+               "Begins or ends the maintenance of a member"),
+  change_route("/v1/leave", leave, only_time, "Done", "Removes this node from the cluster"),
 };
 
 } // namespace
 
-std::span<const http_route> changing_routes() {
+std::span<const own_route> changing_routes() {
   return change_table;
 }
 

@@ -80,8 +80,8 @@ json columns_of(const page_facts& facts, const partition_table& partitions) {
   std::map<node_id, int> positions;
   for (const auto& member : facts.members.roster.members)
     positions.emplace(member.id, static_cast<int>(positions.size()));
-  json result{{"id", json::array()},  {"leader", json::array()}, {"health", json::array()},
-              {"lag", json::array()}, {"rate", json::array()},   {"p99_us", json::array()}};
+  json result{{"id", json::array()},   {"leader", json::array()}, {"health", json::array()},     {"lag", json::array()},
+              {"rate", json::array()}, {"p99_us", json::array()}, {"state_bytes", json::array()}};
   for (const auto& [id, partition] : partitions) {
     auto leader = positions.find(partition.judged->leader);
     const auto load = partition.led != nullptr ? partition.led->load : partition_load{};
@@ -91,6 +91,7 @@ json columns_of(const page_facts& facts, const partition_table& partitions) {
     result["lag"].push_back(lag_of(partition));
     result["rate"].push_back(static_cast<std::uint64_t>(load.operations_per_second + 0.5));
     result["p99_us"].push_back(load.commit_wait_p99.count());
+    result["state_bytes"].push_back(partition.judged->state_bytes);
   }
   return result;
 }

@@ -32,11 +32,8 @@ constexpr auto silence_time_max = 10s;
 /// Pause between two questions whether the leader's clock has passed a time.
 constexpr auto clock_pause = 100ms;
 
-/// Interval of the empty lines of a hold and of a digest. A failed write shows that the visitor has left.
+/// Interval of the empty lines of a hold and of a digest.
 constexpr auto sign_of_life_interval = 250ms;
-
-/// Maximum number of holds at a port.
-constexpr std::size_t holds_max = 16;
 
 /// Owner of retained entries. Ends with the node, or with `end_copy`.
 caf::behavior hold_entries(caf::event_based_actor* self, const raft_actor& node) {
@@ -56,9 +53,9 @@ copy_number next_copy() {
 }
 
 std::uint64_t number_in(const http_question& question, const char* name, std::uint64_t fallback, std::uint64_t max) {
-  if (!question.request.has_param(name))
+  if (!question.query.contains(name))
     return fallback;
-  auto text = question.request.get_param_value(name);
+  const auto& text = question.query.at(name);
   std::uint64_t value = 0;
   auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc{} || end != text.data() + text.size() || value > max)
@@ -184,7 +181,7 @@ http_answer open_hold(const http_services& services, const http_question&) {
 
 /// Returns the owner of the hold that the request names; null if it names none. Throws `problem` if the hold has ended.
 caf::actor holder_in(const http_services& services, const http_question& question) {
-  if (!question.request.has_param("hold"))
+  if (!question.query.contains("hold"))
     return {};
   auto number = number_in(question, "hold", 0, number_max);
   std::lock_guard guard{services.copies.mutex};
@@ -336,7 +333,7 @@ private:
 http_answer send_log(const http_services& services, const http_question& question) {
   log_index from{number_in(question, "from", 1, number_max)};
   std::optional<std::uint64_t> until;
-  if (question.request.has_param("until"))
+  if (question.query.contains("until"))
     until = number_in(question, "until", 0, hlc_timestamp::milliseconds_max);
   auto follows = number_in(question, "follow", 1, 1) == 1;
   auto holder = holder_in(services, question);
@@ -349,16 +346,23 @@ http_answer send_log(const http_services& services, const http_question& questio
   return answer;
 }
 
-constexpr http_route copy_table[] = {
-  {"GET", "/v1/hold", http_right::administration, "", open_hold},
-  {"GET", "/v1/partitions/{}/log", http_right::administration, "", send_log},
-  {"GET", "/v1/partitions/{}/state", http_right::administration, "", send_state},
-  {"GET", "/v1/partitions/{}/digest", http_right::administration, "", show_digest},
+constexpr own_route copy_route(std::string_view path, decltype(own_route::answer) answer, std::string_view fields,
+                               std::string_view result, std::string_view summary) {
+  return {"GET", path, http_right::administration, http_work::copy, answer, fields, result, summary};
+}
+
+constexpr own_route copy_table[] = {
+  copy_route("/v1/hold", open_hold, "", "text/plain", "Opens a hold, which retains entries until the connection ends"),
+  copy_route("/v1/partitions/{id}/log", send_log, "from:number until:number follow:number hold:number",
+             "application/x-ndjson", "The committed entries, one in each line"),
+  copy_route("/v1/partitions/{id}/state", send_state, "hold:number", "application/octet-stream",
+             "The state of a partition"),
+  copy_route("/v1/partitions/{id}/digest", show_digest, "at:number", "Digest", "Digests of the state after an entry"),
 };
 
 } // namespace
 
-std::span<const http_route> copying_routes() {
+std::span<const own_route> copying_routes() {
   return copy_table;
 }
 

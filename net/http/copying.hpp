@@ -13,6 +13,9 @@
 
 namespace kommander::net {
 
+/// Maximum number of holds at a port.
+inline constexpr std::size_t holds_max = 16;
+
 /// Copies and holds in progress at a port. Thread-safe.
 struct port_copies {
   std::atomic<std::size_t> count{0}; ///< Number of copies.

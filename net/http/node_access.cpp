@@ -2,6 +2,17 @@
 
 namespace kommander::net {
 
+node_access::node_access(caf::actor_system& system, const raft_actor& node)
+  : system_{system},
+    node_{caf::actor_cast<caf::weak_actor_ptr>(node)} {
+  asker_ = system.spawn([](caf::event_based_actor* self) -> caf::behavior {
+    cafx::use_library_handlers(self);
+    return {[self](http_errand& errand) { errand.run(self); }};
+  });
+  caf::actor_cast<caf::strong_actor_ptr>(node)->get()->attach_functor(
+    [asker = asker_] { caf::anon_send_exit(asker, caf::exit_reason::user_shutdown); });
+}
+
 raft_actor node_access::handle() const {
   auto node = caf::actor_cast<caf::strong_actor_ptr>(node_);
   if (!node)

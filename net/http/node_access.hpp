@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -14,10 +15,21 @@ namespace kommander::net {
 /// Time for a request that the node answers by itself.
 inline constexpr std::chrono::milliseconds answer_time{15'000};
 
+/// Work for the actor that sends the requests of a port without blocking.
+struct http_errand {
+  std::function<void(caf::event_based_actor*)> run;
+};
+
+} // namespace kommander::net
+
+KOMMANDER_LOCAL_MESSAGE(20'845, kommander::net::http_errand)
+
+namespace kommander::net {
+
 /// Does not keep the node alive: it ends with the last handle of the application.
 class node_access {
 public:
-  node_access(caf::actor_system& system, caf::weak_actor_ptr node) : system_{system}, node_{std::move(node)} {}
+  node_access(caf::actor_system& system, const raft_actor& node);
 
   /// Returns the answer. Throws `problem` if the request fails, the node has ended, or `limit` has passed.
   template <class Request>
@@ -37,6 +49,21 @@ public:
     return std::move(answer).value();
   }
 
+  /// Does not block. `then` gets each answer, also one with an error status, on a thread of CAF. It never runs if the node ends.
+  template <class Request, class Then>
+  void ask_later(Request what, std::chrono::milliseconds limit, Then then) const {
+    using answer = answer_of<Request>;
+    auto take = [then = std::move(then)](cafx::message_content* content, const caf::error& why) {
+      auto found = content != nullptr ? cafx::take<answer>(*content) : std::nullopt;
+      then(found ? result<answer>{*std::move(found)} : result<answer>{failure_of(why)});
+    };
+    auto node = caf::actor_cast<caf::strong_actor_ptr>(handle());
+    caf::anon_send(asker_, http_errand{[node, request = caf::make_message(std::move(what)), take,
+                                        limit](caf::event_based_actor* self) mutable {
+                     detail::send_request(*self, node, std::move(request), std::move(take), limit);
+                   }});
+  }
+
   /// Asks several members at the same time. Members without an answer within `limit` are missing in the result.
   [[nodiscard]] std::map<node_id, node_status> ask_all(const std::vector<node_id>& members, get_status what,
                                                        std::chrono::milliseconds limit) const;
@@ -47,6 +74,7 @@ public:
 private:
   caf::actor_system& system_;
   caf::weak_actor_ptr node_;
+  caf::actor asker_; ///< Ends with the node.
 };
 
 } // namespace kommander::net

@@ -1,11 +1,14 @@
 // Opens the HTTP port that the settings of a node demand.
 #include "actors/caf/http_port.hpp"
 
+#include <thread>
+
 #include "net/discovery/resolve.hpp"
-#include "net/http/server.hpp"
+#include "net/http/routes.hpp"
 #include "net/log.hpp"
 #include "net/middleman/socket.hpp"
 #include "net/security/secrets.hpp"
+#include "net/security/tls_factory.hpp"
 
 namespace kommander {
 
@@ -29,14 +32,58 @@ result<net::access_rules> rules_of(const raft_config& config, bool encrypted) {
   return rules;
 }
 
+/// The port of one node, with all that its routes use.
+struct http_server {
+  http_server(caf::actor_system& system, const raft_actor& target, const raft_config& settings, net::access_rules given)
+    : config{settings},
+      rules{std::move(given)},
+      node{system, target},
+      watch{node, rules.rights == client_rights::administration} {}
+
+  /// Returns after the stop of the port, when all threads have ended.
+  void run() {
+    std::thread watching;
+    try {
+      watching = std::thread{[this] { watch.run(); }};
+    } catch (const std::system_error& e) {
+      net::network_log()->error("HTTP: the page shows no cluster, because a thread cannot start: {}", e.what());
+    }
+    defer_log_lines_of_this_thread();
+    port->run();
+    watch.stop();
+    lanes.finish();
+    if (watching.joinable())
+      watching.join();
+    routes = {}; // the handlers of the application may own actors
+  }
+
+  const raft_config config;
+  const net::access_rules rules;
+  const net::node_access node;
+  net::readiness ready;
+  net::cluster_watch watch;
+  net::port_copies copies;
+  net::route_table routes;
+  std::unique_ptr<net::http_port> port;
+  net::http_lanes lanes;
+  const net::http_services services{node, ready, watch, copies, lanes, routes, config};
+};
+
 } // namespace
 
-result<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config) {
+result<done> check_http_routes(const raft_config& config, const std::vector<http_route>& routes) {
+  if (routes.empty())
+    return done{};
+  auto table = net::all_routes(nullptr, config, routes);
+  return table ? result<done>{done{}} : table.error();
+}
+
+result<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config,
+                                std::vector<http_route> routes) {
   auto at = net::own_address({config.host, config.http_port}, net::resolve);
   if (!at)
     return at.error();
-  net::http_port port;
-  port.config = config;
+  net::port_parts parts;
   if (needs_encryption(config.security, *at)) {
     if (config.security.certificate_file.empty())
       return invalid_argument("http_port is " + std::to_string(config.http_port)
@@ -44,23 +91,34 @@ result<endpoint> open_http_port(caf::actor_system& system, const raft_actor& nod
     auto tls = net::tls_factory::load_for_visitors(config.security);
     if (!tls)
       return tls.error();
-    port.tls = *tls;
+    parts.tls = *tls;
   }
-  auto rules = rules_of(config, port.tls != nullptr);
+  auto rules = rules_of(config, parts.tls != nullptr);
   if (!rules)
     return rules.error();
-  port.rules = *std::move(rules);
+  auto server = std::make_shared<http_server>(system, node, config, *std::move(rules));
+  auto table = net::all_routes(&server->services, config, std::move(routes));
+  if (!table)
+    return table.error();
+  server->routes = std::move(table).value();
   auto socket = net::listen_at(*at);
   if (!socket)
     return socket.error();
-  port.socket = *socket;
-  port.where = *at;
-  auto target = caf::actor_cast<caf::strong_actor_ptr>(node);
-  auto server = std::make_shared<net::http_server>(net::node_access{system, caf::actor_cast<caf::weak_actor_ptr>(node)},
-                                                   std::move(port));
+  parts.socket = *socket;
+  parts.admit = [&all = *server](net::request_head& head, bool has_certificate) {
+    return all.routes.admit(head, all.rules, has_certificate);
+  };
+  parts.warn = [](const std::string& text) { net::network_log()->warn("HTTP: {}", text); };
+  auto port = net::make_http_port(std::move(parts));
+  if (!port)
+    return port.error();
+  server->port = std::move(port).value();
   // The actor system ends after this actor, and with it after all threads of the server.
   system.spawn<caf::detached>([server](caf::blocking_actor*) { server->run(); });
-  target->get()->attach_functor([server] { server->stop(); });
+  caf::actor_cast<caf::strong_actor_ptr>(node)->get()->attach_functor([weak = std::weak_ptr{server}] {
+    if (auto running = weak.lock())
+      running->port->stop();
+  });
   return *at;
 }
 

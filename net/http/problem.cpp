@@ -25,6 +25,7 @@ int http_status_of(status code) noexcept {
     case status::operation_cancelled:
     case status::session_expired:
     case status::term_changed:
+    case status::partly_applied:
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
     case status::leader_in_old_term:
@@ -63,11 +64,24 @@ std::string problem_text(const problem& why) {
   return result.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-std::string answer_with(const problem& why) {
-  auto body = problem_text(why);
-  return "HTTP/1.1 " + std::to_string(why.http)
-         + " Refused\r\nContent-Type: application/problem+json\r\nConnection: close\r\nContent-Length: "
-         + std::to_string(body.size()) + "\r\n\r\n" + body;
+http_response response_of(const problem& why) {
+  http_response result{why.http, problem_text(why), "application/problem+json"};
+  if (why.http == 401)
+    result.headers.emplace_back("WWW-Authenticate", "Bearer");
+  if (why.http == 503)
+    result.headers.emplace_back("Retry-After", "1");
+  if (!why.allowed.empty())
+    result.headers.emplace_back("Allow", why.allowed);
+  return result;
 }
 
 } // namespace kommander::net
+
+namespace kommander {
+
+http_response http_error(const failure& why, int status) {
+  auto chosen = status != 0 ? status : net::http_status_of(why.code);
+  return net::response_of({chosen >= 400 ? chosen : 500, why.code, why.message});
+}
+
+} // namespace kommander

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "kommander/http.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander::net {
@@ -13,6 +14,7 @@ struct problem {
   status code = status::errored;
   std::string reason;            ///< Names the value, the rule and the remedy.
   std::uint64_t first_index = 0; ///< First entry that the log still has. 0: this is not the problem.
+  std::string allowed = {};      ///< With 405: the methods of the path.
 };
 
 /// Returns the status of HTTP that fits.
@@ -28,7 +30,6 @@ std::string_view to_string(proposal_outcome x) noexcept;
 /// Returns the body of the answer.
 std::string problem_text(const problem& why);
 
-/// Returns a complete answer that closes the connection, for requests that no handler gets.
-std::string answer_with(const problem& why);
+http_response response_of(const problem& why);
 
 } // namespace kommander::net

@@ -1,5 +1,6 @@
 // Requests that change nothing, proposals and queries.
 #include <algorithm>
+#include <sstream>
 
 #include "kommander/types.hpp"
 #include "net/http/page.hpp"
@@ -35,10 +36,10 @@ http_answer livez(const http_services& services, const http_question&) {
 }
 
 http_answer readyz(const http_services& services, const http_question& question) try {
-  auto asks_stop = question.request.has_param("can_stop");
+  auto asks_stop = question.query.contains("can_stop");
   auto found = services.ready.look(services.node, asks_stop);
   std::string lines = found->obstacle.empty() ? "" : "[-] " + found->obstacle + "\n";
-  auto is_verbose = question.request.has_param("verbose");
+  auto is_verbose = question.query.contains("verbose");
   for (const auto& x : found->partitions)
     if (!x.obstacle.empty() || is_verbose)
       lines += (x.obstacle.empty() ? "[+] partition " : "[-] partition ") + to_string(x.partition) + " "
@@ -57,7 +58,11 @@ http_answer metrics(const http_services& services, const http_question&) {
 }
 
 http_answer page(const http_services&, const http_question&) {
-  return {200, std::string{page_text()}, "text/html; charset=utf-8"};
+  return {200, std::string{page_text()}, "text/html; charset=utf-8", {{"Content-Security-Policy", page_policy()}}};
+}
+
+http_answer show_routes(const http_services& services, const http_question&) {
+  return {200, services.routes.document()};
 }
 
 // -- state ------------------------------------------------------------------------------------------------------------
@@ -65,10 +70,10 @@ http_answer page(const http_services&, const http_question&) {
 http_answer show_status(const http_services& services, const http_question& question) {
   auto names = names_of(services);
   get_status what;
-  if (question.request.has_param("node"))
-    what.node = names.find(question.request.get_param_value("node"));
-  if (question.request.has_param("partition"))
-    what.partitions.emplace_back(id_in_path(question.request.get_param_value("partition")));
+  if (question.query.contains("node"))
+    what.node = names.find(question.query.at("node"));
+  if (question.query.contains("partition"))
+    what.partitions.emplace_back(id_in_path(question.query.at("partition")));
   return with_json(to_json(services.node.ask(std::move(what)), names));
 }
 
@@ -141,8 +146,9 @@ http_answer show_settings(const http_services& services, const http_question&) {
 http_answer show_diagnosis(const http_services& services, const http_question& question) {
   auto names = names_of(services);
   get_diagnosis what;
-  for (std::size_t i = 0; i < std::min(question.request.get_param_value_count("without"), members_max + 1); ++i)
-    what.without.push_back(names.find(question.request.get_param_value("without", i)));
+  std::istringstream without{question.query.contains("without") ? question.query.at("without") : ""};
+  for (std::string name; what.without.size() <= members_max && std::getline(without, name, ',');)
+    what.without.push_back(names.find(name));
   return with_json(to_json(services.node.ask(std::move(what), 2 * answer_time), names));
 }
 
@@ -185,24 +191,41 @@ void add_result(json& to, const propose_result& result) {
   }
 }
 
-template <class Request>
-http_answer propose_with(const http_services& services, const http_question& question, Request what) {
+/// Only the status `success` gives 200. A proposal with one refused payload has the status `refused`.
+http_response proposal_response(const result<propose_result>& found) {
+  if (!found)
+    return http_error(found.error());
+  if (found->code == status::success) {
+    json content{{"code", to_string(found->code)}, {"outcome", to_string(outcome(found->code))}};
+    add_result(content, *found);
+    return {200, text_of(content)};
+  }
+  auto response = http_error(checked(*found).error());
+  if (found->index) {
+    auto content = json::parse(response.body);
+    add_result(content, *found);
+    response.body = text_of(content);
+  }
+  return response;
+}
+
+http_response query_response(const result<query_result>& received) {
+  auto found = received ? checked(*received) : received;
+  if (!found)
+    return http_error(found.error());
+  json content{{"index", found->index.value()}, {"age_ms", found->age.count()}, {"time", to_string(found->time)}};
+  add_payload(content, "answer", found->answer);
+  return {200, text_of(content)};
+}
+
+/// No thread waits for the answer, so only the queues of the node limit these requests.
+template <class Request, class Respond>
+http_answer pass_on(const http_services& services, const http_question& question, Request what, Respond respond) {
   what = addressed(services, question, std::move(what));
   auto limit = what.timeout + 5s;
-  auto result = call_unchecked(services.node.handle(), std::move(what), limit);
-  if (!result)
-    throw problem_of(result.error());
-  if (result->code == status::success) {
-    json content{{"code", to_string(result->code)}, {"outcome", to_string(outcome(result->code))}};
-    add_result(content, *result);
-    return with_json(content);
-  }
-  auto why = problem_of(checked(*result).error());
-  if (!result->index)
-    throw why;
-  auto content = json::parse(problem_text(why));
-  add_result(content, *result);
-  return {why.http, text_of(content), "application/problem+json"};
+  services.node.ask_later(std::move(what), limit,
+                          [reply = question.reply, respond](const auto& found) { reply->send(respond(found)); });
+  return {answered_later};
 }
 
 http_answer propose_entries(const http_services& services, const http_question& question) {
@@ -217,18 +240,18 @@ http_answer propose_entries(const http_services& services, const http_question& 
   what.auto_commit = body.flag("auto_commit", true);
   if (body.has("not_before"))
     what.not_before = ticket_in(body, "not_before");
-  return propose_with(services, question, std::move(what));
+  return pass_on(services, question, std::move(what), proposal_response);
 }
 
 /// Commits a manual proposal or rolls it back.
 template <class Decision>
 http_answer decide(const http_services& services, const http_question& question) {
-  return propose_with(services, question, Decision{.ticket = ticket_in(question.body, "ticket")});
+  return pass_on(services, question, Decision{.ticket = ticket_in(question.body, "ticket")}, proposal_response);
 }
 
 http_answer ask_machine(const http_services& services, const http_question& question) {
   const auto& body = question.body;
-  auto what = addressed(services, question, query{});
+  query what;
   if (auto payloads = body.payloads("payload"); payloads.size() == 1)
     what.payload = payloads.front();
   auto policy = body.text("policy", "leader");
@@ -237,66 +260,87 @@ http_answer ask_machine(const http_services& services, const http_question& ques
   what.policy = policy == "leader"  ? read_policy::leader
                 : policy == "local" ? read_policy::local
                                     : read_policy::follower;
-  auto limit = what.timeout + 5s;
-  auto answer = services.node.ask(std::move(what), limit);
-  json result{{"index", answer.index.value()}, {"age_ms", answer.age.count()}, {"time", to_string(answer.time)}};
-  add_payload(result, "answer", answer.answer);
-  return with_json(result);
+  return pass_on(services, question, std::move(what), query_response);
 }
 
-constexpr std::string_view proposal_fields = "type payload payload_base64 payloads payloads_base64 key client sequence "
-                                             "auto_commit expected_term not_before timeout_ms";
-constexpr std::string_view decision_fields = "ticket key expected_term timeout_ms";
-constexpr std::string_view query_fields = "payload payload_base64 policy key expected_term timeout_ms";
+constexpr std::string_view proposal_fields =
+  "type:text payload:text payload_base64:text payloads:[text] payloads_base64:[text] key:text client:number "
+  "sequence:number auto_commit:flag expected_term:number not_before:text timeout_ms:number";
+constexpr std::string_view decision_fields = "ticket:text key:text expected_term:number timeout_ms:number";
+constexpr std::string_view query_fields =
+  "payload:text payload_base64:text policy:text key:text expected_term:number timeout_ms:number";
 
-constexpr http_route reading_table[] = {
-  {"GET", "/", http_right::none, "", page},
-  {"GET", "/livez", http_right::none, "", livez},
-  {"GET", "/readyz", http_right::none, "", readyz},
-  {"GET", "/metrics", http_right::reading, "", metrics},
-  {"GET", "/v1/cluster", http_right::reading, "", show_cluster},
-  {"GET", "/v1/diagnosis", http_right::reading, "", show_diagnosis},
-  {"GET", "/v1/status", http_right::reading, "", show_status},
-  {"GET", "/v1/members", http_right::reading, "", show_members},
-  {"GET", "/v1/partitions", http_right::reading, "", show_partitions},
-  {"GET", "/v1/partitions/{}", http_right::reading, "", show_partition},
-  {"GET", "/v1/operations", http_right::reading, "", show_operations},
-  {"GET", "/v1/settings", http_right::administration, "", show_settings},
-  {"GET", "/v1/events", http_right::reading, "", nullptr},
-  {"POST", "/v1/propose", http_right::reading, proposal_fields, propose_entries},
-  {"POST", "/v1/commit", http_right::reading, decision_fields, decide<commit_proposal>},
-  {"POST", "/v1/rollback", http_right::reading, decision_fields, decide<rollback_proposal>},
-  {"POST", "/v1/query", http_right::reading, query_fields, ask_machine},
-  {"POST", "/v1/partitions/{}/propose", http_right::reading, proposal_fields, propose_entries},
-  {"POST", "/v1/partitions/{}/commit", http_right::reading, decision_fields, decide<commit_proposal>},
-  {"POST", "/v1/partitions/{}/rollback", http_right::reading, decision_fields, decide<rollback_proposal>},
-  {"POST", "/v1/partitions/{}/query", http_right::reading, query_fields, ask_machine},
+constexpr own_route view_route(std::string_view path, decltype(own_route::answer) answer, std::string_view fields,
+                               std::string_view result, std::string_view summary) {
+  return {"GET", path, http_right::reading, http_work::view, answer, fields, result, summary};
+}
+
+constexpr own_route log_route(std::string_view path, decltype(own_route::answer) answer, std::string_view fields,
+                              std::string_view result, std::string_view summary) {
+  return {"POST", path, http_right::reading, http_work::instant, answer, fields, result, summary};
+}
+
+constexpr own_route reading_table[] = {
+  {"GET", "/", http_right::none, http_work::instant, page, "", "text/html", "The web page of the cluster"},
+  {"GET", "/openapi.json", http_right::none, http_work::instant, show_routes, "", "object", "This document"},
+  {"GET", "/livez", http_right::none, http_work::liveness, livez, "", "text/plain",
+   "Fails if the node needs a restart"},
+  {"GET", "/readyz", http_right::none, http_work::readiness, readyz, "verbose:text can_stop:text", "text/plain",
+   "Succeeds if each replica of the node has a leader and has caught up"},
+  view_route("/metrics", metrics, "", "text/plain", "Metrics for Prometheus"),
+  view_route("/v1/cluster", show_cluster, "", "Cluster", "The content of the page. Its format may change"),
+  view_route("/v1/diagnosis", show_diagnosis, "without:[text]", "Diagnosis",
+             "The findings, and whether members can stop"),
+  view_route("/v1/status", show_status, "node:text partition:number", "Status",
+             "The state of a member and its replicas"),
+  view_route("/v1/members", show_members, "", "[Member]", "The members"),
+  view_route("/v1/partitions", show_partitions, "", "PartitionMap", "The partition map"),
+  view_route("/v1/partitions/{id}", show_partition, "", "Partition", "A partition, its replicas and its last events"),
+  view_route("/v1/operations", show_operations, "", "[Operation]", "Running and recent changes of partitions"),
+  {"GET", "/v1/settings", http_right::administration, http_work::view, show_settings, "", "Settings",
+   "The settings of the node"},
+  {"GET", "/v1/events", http_right::reading, http_work::instant, send_events, "", "text/event-stream",
+   "The events of the node, first its present state"},
+  log_route("/v1/propose", propose_entries, proposal_fields, "Proposed", "Proposes entries for a key"),
+  log_route("/v1/commit", decide<commit_proposal>, decision_fields, "Proposed", "Commits a manual proposal for a key"),
+  log_route("/v1/rollback", decide<rollback_proposal>, decision_fields, "Proposed", "Rolls a proposal for a key back"),
+  log_route("/v1/query", ask_machine, query_fields, "QueryAnswer", "Asks the state machine of a key"),
+  log_route("/v1/partitions/{id}/propose", propose_entries, proposal_fields, "Proposed", "Proposes entries"),
+  log_route("/v1/partitions/{id}/commit", decide<commit_proposal>, decision_fields, "Proposed",
+            "Commits a manual proposal"),
+  log_route("/v1/partitions/{id}/rollback", decide<rollback_proposal>, decision_fields, "Proposed",
+            "Rolls a proposal back"),
+  log_route("/v1/partitions/{id}/query", ask_machine, query_fields, "QueryAnswer", "Asks the state machine"),
 };
+
+diagnosis ask_for_probe(const node_access& node, bool asks_stop) {
+  get_diagnosis question;
+  if (asks_stop)
+    question.without = {node.ask(get_membership{}).self.id};
+  else if (auto fresh = call(node.handle(), get_diagnosis{.age_max = probe_interval}, probe_time))
+    return *std::move(fresh);
+  question.age_max = 2 * answer_time; // a silent member must not make the probes of the others time out
+  return node.ask(question, 2 * answer_time);
+}
 
 } // namespace
 
 std::shared_ptr<const diagnosis> readiness::look(const node_access& node, bool asks_stop) {
   auto& known = asks_stop ? with_stop_ : plain_;
-  std::lock_guard guard{known.mutex};
-  auto now = clock::now();
-  if (now < known.next_look)
-    return known.found;
-  get_diagnosis question;
-  if (asks_stop)
-    question.without = {node.ask(get_membership{}).self.id};
-  else if (auto fresh = call(node.handle(), get_diagnosis{.age_max = probe_interval}, probe_time))
-    return known.keep(*std::move(fresh));
-  question.age_max = 2 * answer_time; // a silent member must not make the probes of the others time out
-  return known.keep(node.ask(question, 2 * answer_time));
-}
-
-std::shared_ptr<const diagnosis> readiness::answer::keep(diagnosis latest) {
-  next_look = clock::now() + probe_interval;
-  return found = std::make_shared<const diagnosis>(std::move(latest));
+  if (clock::now() >= known.next_look) {
+    try {
+      known = {std::make_shared<const diagnosis>(ask_for_probe(node, asks_stop)), std::nullopt};
+    } catch (const problem& why) { // the waiting probes share a failure, too
+      known.failed = why;
+    }
+    known.next_look = clock::now() + probe_interval;
+  }
+  if (known.failed)
+    throw problem{*known.failed};
+  return known.found;
 }
 
 std::string readiness::log_failure(const node_access& node) {
-  std::lock_guard guard{liveness_mutex_};
   if (clock::now() < next_liveness_ || !log_failure_.empty())
     return log_failure_;
   if (auto status = call(node.handle(), get_status{{system_partition}}, probe_time))
@@ -305,7 +349,7 @@ std::string readiness::log_failure(const node_access& node) {
   return log_failure_;
 }
 
-std::span<const http_route> reading_routes() {
+std::span<const own_route> reading_routes() {
   return reading_table;
 }
 

@@ -1,4 +1,4 @@
-/// The requests that the HTTP port answers.
+/// The library's own routes at the HTTP port.
 #pragma once
 
 #include <functional>
@@ -13,11 +13,12 @@
 #include "net/http/cluster_view.hpp"
 #include "net/http/copying.hpp"
 #include "net/http/node_access.hpp"
+#include "net/http/route_table.hpp"
 #include "net/http/values.hpp"
 
 namespace kommander::net {
 
-/// Answers to the probes, which need no token and must therefore cost little.
+/// Answers to the probes, which need no token and must therefore cost little. Each of the three kinds has one thread.
 class readiness {
 public:
   /// Returns a recent diagnosis. With `asks_stop`, it tells whether this node can stop. Throws `problem`.
@@ -30,17 +31,25 @@ private:
   using clock = std::chrono::steady_clock;
 
   struct answer {
-    std::mutex mutex; ///< Protects the fields below, and is locked while the node is asked.
     std::shared_ptr<const diagnosis> found;
+    std::optional<problem> failed;
     clock::time_point next_look{};
-
-    std::shared_ptr<const diagnosis> keep(diagnosis latest);
   };
 
   answer plain_, with_stop_;
-  std::mutex liveness_mutex_; ///< Protects the fields below.
   std::string log_failure_;
   clock::time_point next_liveness_{};
+};
+
+/// Threads for handlers that block.
+struct http_lanes {
+  work_lane liveness, readiness, can_stop;
+  work_lane views{4};
+  work_lane changes{16, 256};
+  work_lane copies{partition_copy::copies_max, 256};
+  work_lane copy_pieces{partition_copy::copies_max + holds_max};
+
+  void finish();
 };
 
 struct http_services {
@@ -48,14 +57,17 @@ struct http_services {
   readiness& ready;
   cluster_watch& watch;
   port_copies& copies;
+  http_lanes& lanes;
+  const route_table& routes;
   const raft_config& config;
 };
 
 /// A request with its checked parts.
 struct http_question {
-  const httplib::Request& request;
-  std::vector<std::string> path; ///< Parts of the path that stand for {} in the route.
+  std::map<std::string, std::string> query;
+  std::vector<std::string> path; ///< Values of the placeholders.
   request_body body;
+  std::shared_ptr<http_reply> reply; ///< For a handler that returns `answered_later`.
 
   /// Returns the partition in the path. Throws `problem`.
   [[nodiscard]] partition_id partition() const {
@@ -63,9 +75,12 @@ struct http_question {
   }
 };
 
+/// Status of an `http_answer` if the handler has passed the reply on.
+inline constexpr int answered_later = 0;
+
 struct http_answer {
   int status = 200;
-  std::string content;
+  std::string content = {};
   std::string type = "application/json";
   std::vector<std::pair<std::string, std::string>> headers = {};
   /// Returns the next piece of a body that has no known length; it may be empty. Unset: the body is complete. After an
@@ -73,25 +88,29 @@ struct http_answer {
   std::function<std::optional<std::string>()> next = {};
 };
 
-struct http_route {
-  std::string_view method; ///< "GET" includes "HEAD".
-  std::string_view path;   ///< {} stands for one part.
+/// Kind of a handler. All but the first one block, and have a lane.
+enum class http_work : std::uint8_t { instant, liveness, readiness, view, change, copy };
+
+/// Short form of an `http_route`.
+struct own_route {
+  std::string_view method;
+  std::string_view path;
   http_right right;
-  std::string_view fields; ///< Names of the fields in the body.
-  /// Throws `problem`. Null: the connection becomes an event stream.
-  http_answer (*answer)(const http_services& services, const http_question& question);
+  http_work work;
+  http_answer (*answer)(const http_services& services, const http_question& question); ///< Throws `problem`.
+  std::string_view fields; ///< Of the body, or with GET of the query, in the notation of schemas.hpp.
+  std::string_view result; ///< Type of the JSON answer in this notation, or another media type.
+  std::string_view summary;
 };
 
-std::span<const http_route> reading_routes();
-std::span<const http_route> changing_routes();
-std::span<const http_route> copying_routes();
+std::span<const own_route> reading_routes();
+std::span<const own_route> changing_routes();
+std::span<const own_route> copying_routes();
 
-struct found_route {
-  const http_route* route = nullptr;
-  std::vector<std::string> path;
-};
+/// Streams the events of the node, first its present state.
+http_answer send_events(const http_services& services, const http_question& question);
 
-/// Throws `problem`: there is no such path, or it needs another method.
-found_route find_route(const std::string& method, const std::string& path);
+/// Returns the library's routes, and the `added` ones. `services` may be null if the table serves no request.
+result<route_table> all_routes(const http_services* services, const raft_config& config, std::vector<http_route> added);
 
 } // namespace kommander::net

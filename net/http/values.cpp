@@ -243,6 +243,7 @@ json to_json(const node_status& from, const member_names& names) {
           {"address", to_string(from.self.address)},
           {"cluster_id", from.cluster_id},
           {"machine_version", from.machine_version},
+          {"machine_name", from.machine_name},
           {"cluster_machine_version", from.cluster_machine_version},
           {"maintenance", from.maintenance},
           {"disconnected", std::move(disconnected)},
@@ -290,6 +291,7 @@ json to_json(const operation_info& from) {
           {"source", from.source.value()},
           {"target", from.target ? json(from.target.value()) : json()},
           {"moving", from.routed ? json{from.moving.first, from.moving.last} : json()},
+          {"automatic", from.automatic},
           {"reason", from.reason}};
 }
 

@@ -31,10 +31,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   kommander_fuzzer(frames SOURCES net/codec/frame.cpp net/codec/message_codec.cpp net/middleman/packet_filter.cpp
                    net/middleman/basp_${kommander_basp}.cpp ${encoding}
                    LINK fuzz_caf OpenSSL::Crypto xxHash::xxhash)
-  kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/request_head.cpp net/http/values.cpp
+  kommander_fuzzer(http SOURCES net/http/access.cpp net/http/problem.cpp net/http/route_table.cpp net/http/schemas.cpp
+                   net/http/values.cpp net/http/wire.cpp
                    net/security/keys.cpp actors/caf/messages.cpp actors/common/address.cpp actors/common/base64.cpp
                    actors/common/config.cpp actors/common/diagnosis.cpp actors/common/partition_map.cpp ${encoding}
-                   LINK CppHttplib::CppHttplib nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
+                   LINK Boost::headers nlohmann_json::nlohmann_json fuzz_caf OpenSSL::SSL OpenSSL::Crypto
                    xxHash::xxhash)
   kommander_fuzzer(handshake SOURCES net/security/openssl.cpp net/security/certificate.cpp net/security/tls_verifier.cpp
                    net/security/tls_context.cpp net/security/tls_channel.cpp net/security/tls_factory.cpp

@@ -1,13 +1,10 @@
 // Fuzz target: requests at the HTTP port, from the first byte to the values in their JSON. The first byte selects the
-// right that the request needs.
+// right that the request needs, and the size of the parts in which it arrives.
 #include <algorithm>
-#include <cstring>
 #include <tuple>
 
-#include "net/http/access.hpp"
-#include "net/http/process_request.hpp"
-#include "net/http/request_head.hpp"
-#include "net/http/values.hpp"
+#include "net/http/route_table.hpp"
+#include "net/http/schemas.hpp"
 #include "tests/fuzz/targets/check.hpp"
 
 using namespace kommander;
@@ -18,56 +15,19 @@ namespace {
 
 constexpr std::size_t body_bytes_max = 4096;
 
-/// Gives httplib a request from memory, and keeps the answer.
-class memory_stream final : public httplib::Stream {
-public:
-  explicit memory_stream(std::string request) : request_{std::move(request)} {}
-
-  [[nodiscard]] const std::string& answer() const noexcept {
-    return answer_;
-  }
-
-  [[nodiscard]] bool is_readable() const override {
-    return used_ < request_.size();
-  }
-
-  [[nodiscard]] bool is_writable() const override {
-    return true;
-  }
-
-  ssize_t read(char* to, std::size_t size) override {
-    auto count = std::min(size, request_.size() - used_);
-    std::memcpy(to, request_.data() + used_, count);
-    used_ += count;
-    return static_cast<ssize_t>(count);
-  }
-
-  ssize_t write(const char* from, std::size_t size) override {
-    answer_.append(from, size);
-    return static_cast<ssize_t>(size);
-  }
-
-  void get_remote_ip_and_port(std::string& ip, int& port) const override {
-    ip = "127.0.0.1";
-    port = 1;
-  }
-
-  void get_local_ip_and_port(std::string& ip, int& port) const override {
-    get_remote_ip_and_port(ip, port);
-  }
-
-  [[nodiscard]] int socket() const override {
-    return -1;
-  }
-
-private:
-  std::string request_;
-  std::size_t used_ = 0;
-  std::string answer_;
-};
+route_table routes_with(http_right right) {
+  std::vector<served_route> routes;
+  for (const auto* method : {"GET", "POST", "PUT"})
+    for (const auto* path : {"/{rest...}", "/v1/partitions/{id}/propose"})
+      routes.push_back(
+        {{method, path, right,
+          R"({"responses": {"200": {}}, "parameters": [{"name": "node", "in": "query"}, {"name": "partition", "in": "query"}]})",
+          [](const http_request&, const std::shared_ptr<http_reply>&) {}, body_bytes_max}});
+  return route_table::make(std::move(routes), named_schemas()).value();
+}
 
 /// Reads the values of all kinds of requests. A wrong value throws a `problem`.
-void read_values(const httplib::Request& request) {
+void read_values(const http_request& request) {
   request_body body{request.body, "type payload payload_base64 payloads payloads_base64 key sequence flag timeout_ms"};
   std::ignore = body.text("type");
   std::ignore = body.number("sequence", UINT64_MAX);
@@ -78,58 +38,44 @@ void read_values(const httplib::Request& request) {
     add_payload(answer, "payload", payload);
     text_of(answer);
   }
-  id_in_path(request.path.substr(1));
+  id_in_path(request.path.at(0));
 }
 
-class engine : public httplib::Server {
-public:
-  engine() {
-    rules_.mode = auth_mode::shared_secret;
-    rules_.token = "a token";
-    rules_.hosts = {"n1"};
-    set_payload_max_length(body_bytes_max);
-    auto handler = [this](const httplib::Request& request, httplib::Response& result) {
-      try {
-        auto refused = refuse_request(request, needed, rules_, false);
-        demand(needed == http_right::none || refused || request.get_header_value("Authorization") == "Bearer a token",
-               "a request without the token has no rights");
-        read_values(request);
-      } catch (const problem& why) {
-        demand(why.http >= 400 && why.http < 600, "an error has the status of an error");
-        result.status = why.http;
-        result.set_content(problem_text(why), "application/problem+json");
-      }
-    };
-    Get("/.*", handler);
-    Post("/.*", handler);
+void serve(const route_table& routes, std::string_view rest, std::size_t part_bytes) {
+  const access_rules rules{.mode = auth_mode::shared_secret, .token = "a token", .hosts = {"n1"}};
+  request_reader reader;
+  std::optional<request_head> head;
+  std::string input;
+  for (; !rest.empty(); rest.remove_prefix(std::min(rest.size(), part_bytes))) {
+    input += rest.substr(0, part_bytes);
+    if (!head && (head = reader.read_head(input))) {
+      auto right = routes.admit(*head, rules, false).route->right;
+      demand(right == http_right::none || header_of(head->request, "authorization") == "Bearer a token",
+             "a request without the token has no rights");
+    }
+    if (head && reader.read_body(input, body_bytes_max)) {
+      head->request.body = std::move(reader.body());
+      demand(head->request.body.size() <= body_bytes_max, "a body has a limit");
+      return read_values(head->request);
+    }
+    demand(input.size() < head_bytes_max, "unread input has a limit");
   }
-
-  using Server::process_request;
-  http_right needed = http_right::none;
-
-private:
-  access_rules rules_;
-};
+}
 
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  static engine server;
+  static const route_table tables[] = {routes_with(http_right::none), routes_with(http_right::reading),
+                                       routes_with(http_right::administration)};
   if (size == 0)
     return 0;
-  server.needed = static_cast<http_right>(data[0] % 3);
-  std::string_view input{reinterpret_cast<const char*>(data + 1), size - 1};
-  auto end = input.find("\r\n\r\n");
-  auto head_bytes = end == std::string_view::npos ? input.size() : end + 4;
-  request_head head;
-  if (auto refused = read_request_head(input.substr(0, head_bytes), body_bytes_max, head)) {
-    demand(refused->http >= 400 && answer_with(*refused).starts_with("HTTP/1.1 "), "an invalid head gets an error");
-    return 0;
+  try {
+    serve(tables[data[0] % 3], {reinterpret_cast<const char*>(data + 1), size - 1},
+          std::size_t{1} << (data[0] / 3 % 16));
+  } catch (const problem& why) {
+    auto answer = response_of(why);
+    demand(why.http >= 400 && fault_of(answer).empty(), "an error has the status of an error");
+    demand(head_of(answer, {}, false).starts_with("HTTP/1.1 "), "an answer is one of HTTP");
   }
-  demand(head.body_bytes <= body_bytes_max, "a body has a limit");
-  auto body = input.substr(head_bytes, std::min(head.body_bytes, input.size() - head_bytes));
-  memory_stream stream{head.text + std::string{body}};
-  process_request(server, stream, true);
-  demand(stream.answer().empty() || stream.answer().starts_with("HTTP/1.1 "), "an answer is one of HTTP");
   return 0;
 }

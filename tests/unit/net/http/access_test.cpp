@@ -5,11 +5,10 @@
 #include "net/http/access.hpp"
 #include "tests/support/certificates.hpp"
 #include "tests/support/eventually.hpp"
-#include "tests/unit/net/http/support.hpp"
+#include "tests/unit/net/http/visitor.hpp"
 
 using namespace http_test;
 using kommander::net::access_rules;
-using kommander::net::http_right;
 using kommander::net::refuse_request;
 
 namespace {
@@ -27,12 +26,10 @@ httplib::Headers bearer(const std::string& value) {
   return {{"Authorization", "Bearer " + value}};
 }
 
-int refusal_of(const std::string& host, const httplib::Headers& headers, access_rules rules = {},
+int refusal_of(const std::string& host, std::map<std::string, std::string> headers, access_rules rules = {},
                const std::string& method = "GET", bool certificate = false) {
-  httplib::Request request;
-  request.method = method;
-  request.headers = headers;
-  request.set_header("Host", host);
+  headers["host"] = host;
+  http_request request{method, {}, {}, std::move(headers), {}};
   auto refused = refuse_request(request, http_right::reading, rules, certificate);
   return refused ? refused->http : 200;
 }
@@ -47,13 +44,16 @@ CAF_TEST(requests of foreign pages are refused) {
   CAF_CHECK_EQUAL(refusal_of("localhost", {}), 200);
   CAF_CHECK_EQUAL(refusal_of("node.example:80", {}, open), 200);
   CAF_CHECK_EQUAL(refusal_of("attacker.example:80", {}, open), 421);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Origin", "http://localhost:80"}}), 200);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Origin", "http://localhost:81"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Origin", "null"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Sec-Fetch-Site", "cross-site"}}), 403);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Sec-Fetch-Site", "same-origin"}}), 200);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Content-Type", "text/plain"}}, {}, "POST"), 415);
-  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"Content-Type", "application/json"}}, {}, "POST"), 200);
+  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:80"}}), 200);
+  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:81"}}), 403);
+  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "null"}}), 403);
+  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"sec-fetch-site", "cross-site"}}), 403);
+  CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"sec-fetch-site", "same-origin"}}), 200);
+  web_node node;
+  httplib::Client client{"127.0.0.1", node.port};
+  CAF_REQUIRE(node.is_up());
+  CAF_CHECK_EQUAL(read_answer(client.Post("/v1/query", R"({"key": "k"})", "text/plain")).status, 415);
+  CAF_CHECK_EQUAL(read_answer(client.Post("/v1/query", R"({"key": "k"})", "application/json")).status, 200);
 }
 
 CAF_TEST(a node with a secret needs the token except for probes) {
@@ -116,6 +116,22 @@ CAF_TEST(with certificates a visitor shows one or the token) {
   CAF_CHECK_EQUAL(status_of(&stranger, bearer(token)), 0);
   httplib::Client plain{"127.0.0.1", node.port};
   CAF_CHECK_EQUAL(get(plain, "/livez").status, 0);
+}
+
+CAF_TEST(new connections get a reloaded certificate and open ones continue) {
+  tls_setting before, after;
+  web_node node{before.settings};
+  CAF_REQUIRE(node.is_up());
+  visitor open{node.port, before.dialing.get()};
+  CAF_CHECK_EQUAL(open.ask("GET /livez").status, 200);
+  CAF_CHECK_EQUAL(visitor(node.port, after.dialing.get()).ask("GET /livez").status, 0);
+  for (auto file :
+       {&security_config::certificate_file, &security_config::private_key_file, &security_config::authorities_file})
+    std::filesystem::copy_file(after.settings.security.*file, before.settings.security.*file,
+                               std::filesystem::copy_options::overwrite_existing);
+  CAF_REQUIRE(net::tls_factory::reload_all());
+  CAF_CHECK_EQUAL(visitor(node.port, after.dialing.get()).ask("GET /livez").status, 200);
+  CAF_CHECK_EQUAL(open.ask("GET /livez").status, 200);
 }
 
 CAF_TEST(a weak token stops the start) {

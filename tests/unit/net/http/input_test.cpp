@@ -3,25 +3,26 @@
 #include <caf/test/unit_test.hpp>
 
 #include "actors/node/status_encoding.hpp"
-#include "net/http/request_head.hpp"
+#include "net/http/problem.hpp"
+#include "net/http/wire.hpp"
 #include "tests/fuzz/mutation.hpp"
 #include "tests/support/eventually.hpp"
 #include "tests/unit/net/http/support.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 
 using namespace http_test;
-using kommander::net::read_request_head;
-using kommander::net::request_head;
 
 namespace {
 
 constexpr std::size_t body_max = 1000;
 
-/// Returns the status of the refusal, or 200.
-int judge(const std::string& head) {
-  request_head out;
-  auto refused = read_request_head(head, body_max, out);
-  return refused ? refused->http : 200;
+/// Returns the status of the refusal, or 200. 0: the head is incomplete.
+int judge(std::string input) try {
+  auto head = net::request_reader{}.read_head(input);
+  net::check_body_size(head ? head->body_bytes : 0, body_max);
+  return head ? 200 : 0;
+} catch (const net::problem& why) {
+  return why.http;
 }
 
 int judge_headers(const std::string& headers, const std::string& method = "POST") {
@@ -64,36 +65,58 @@ struct fixture {
 
 } // namespace
 
-CAF_TEST(a valid head is passed on with the known headers only) {
-  request_head out;
-  CAF_REQUIRE(
-    !read_request_head("POST /a?b=c HTTP/1.1\r\nHOST: h:1\r\nRange: bytes=0-1\r\nAuthorization: Bearer 100%25\r\n"
-                       "Accept-Encoding: br, gzip\r\nContent-Length: 7\r\n\r\n",
-                       body_max, out));
-  CAF_CHECK_EQUAL(out.text, "POST /a?b=c HTTP/1.1\r\nhost: h:1\r\nauthorization: Bearer 100%2525\r\n"
-                            "accept-encoding: gzip\r\ncontent-length: 7\r\n\r\n");
-  CAF_CHECK_EQUAL(out.body_bytes, 7u);
-  CAF_CHECK(out.keeps_alive);
+CAF_TEST(a valid head is passed on with its values unchanged) {
+  std::string input =
+    "POST /a?b=c HTTP/1.1\r\nHOST: h:1\r\nAuthorization: Bearer 100%25\r\nContent-Length: 7\r\n\r\nbody";
+  auto head = net::request_reader{}.read_head(input);
+  CAF_REQUIRE(head);
+  const std::map<std::string, std::string> headers{
+    {"host", "h:1"}, {"authorization", "Bearer 100%25"}, {"content-length", "7"}};
+  CAF_CHECK(head->request.method == "POST" && head->target == "/a?b=c" && head->request.headers == headers);
+  CAF_CHECK_EQUAL(head->body_bytes, 7u);
+  CAF_CHECK(head->form.keeps_alive);
+  CAF_CHECK_EQUAL(input, "body");
+}
+
+CAF_TEST(a request may arrive byte by byte) {
+  const std::pair<std::string, std::string> bodies[] = {{"0\r\n\r\n", ""}, {"1\r\na\r\n0\r\n\r\n", "a"}};
+  for (const auto& [chunks, body] : bodies) {
+    net::request_reader reader;
+    std::string input;
+    auto has_head = false, is_complete = false;
+    for (auto c : "PUT / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n" + chunks) {
+      input += c;
+      has_head = has_head || reader.read_head(input);
+      is_complete = has_head && reader.read_body(input, body_max);
+    }
+    CAF_CHECK(is_complete && input.empty() && reader.body() == body);
+  }
 }
 
 CAF_TEST(each kind of invalid head has its status) {
   CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 200);
   CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\n\r\n"), 400);
-  CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n"), 408);
+  CAF_CHECK_EQUAL(judge("GET / HTTP/1.1\r\nHost: x\r\n"), 0);
   CAF_CHECK_EQUAL(judge("GET / HTTP/2\r\nHost: x\r\n\r\n"), 505);
   CAF_CHECK_EQUAL(judge("BREW / HTTP/1.1\r\nHost: x\r\n\r\n"), 405);
   CAF_CHECK_EQUAL(judge("GET http://x/ HTTP/1.1\r\nHost: x\r\n\r\n"), 400);
-  CAF_CHECK_EQUAL(judge("GET /" + std::string(3000, 'a') + " HTTP/1.1\r\nHost: x\r\n\r\n"), 414);
+  CAF_CHECK_EQUAL(judge("GET /" + std::string(net::target_bytes_max, 'a') + " HTTP/1.1\r\nHost: x\r\n\r\n"), 414);
   CAF_CHECK_EQUAL(judge(std::string(net::head_bytes_max, 'a')), 431);
   CAF_CHECK_EQUAL(judge_headers("Host: y\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers("no colon\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers(" folded: x\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers("a: b\nc: d\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers(std::string{"a: \0b\r\n", 7}), 400);
-  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: chunked\r\n"), 411);
+  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: chunked\r\n"), 200);
+  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: gzip\r\n"), 411);
+  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: gzip, chunked\r\n"), 411);
+  CAF_CHECK_EQUAL(judge_headers("Transfer-Encoding: chunked\r\nContent-Length: 1\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 1\r\nTransfer-Encoding: chunked\r\n"), 400);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 1\r\nContent-Length: 1\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers("Content-Encoding: gzip\r\n"), 415);
   CAF_CHECK_EQUAL(judge_headers("Content-Length: 1001\r\n"), 413);
-  CAF_CHECK_EQUAL(judge_headers("Content-Length: 99999999999999999999999\r\n"), 413);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 9999999999999999999\r\n"), 413);
+  CAF_CHECK_EQUAL(judge_headers("Content-Length: 99999999999999999999999\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers("Content-Length: -1\r\n"), 400);
   CAF_CHECK_EQUAL(judge_headers("Content-Length: 5\r\n", "GET"), 400);
   std::string many;
@@ -137,7 +160,7 @@ CAF_TEST(wrong paths methods and sizes have their status) {
   CAF_CHECK_EQUAL(status_of("GET /%00%ff/../ HTTP/1.1\r\nHost: localhost\r\n\r\n"), 404);
   CAF_CHECK_EQUAL(status_of("hello\r\n\r\n"), 400);
   CAF_CHECK_EQUAL(status_of("POST /v1/leave HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9000000\r\n\r\n"), 413);
-  CAF_CHECK_EQUAL(status_of(std::string(20'000, 'a')), 431);
+  CAF_CHECK_EQUAL(status_of(std::string(net::head_bytes_max + 1, 'a')), 431);
   CAF_CHECK(is_alive());
 }
 

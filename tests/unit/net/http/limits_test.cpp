@@ -2,50 +2,35 @@
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
-#include <array>
-
-#include "net/http/connection.hpp"
-#include "net/http/event_streams.hpp"
-#include "tests/support/eventually.hpp"
-#include "tests/unit/net/http/support.hpp"
-#include "tests/unit/net/raw_socket.hpp"
+#include "tests/support/skip.hpp"
+#include "tests/support/this_process.hpp"
+#include "tests/unit/net/http/visitor.hpp"
 
 using namespace http_test;
 using namespace std::chrono_literals;
 
 namespace {
 
-/// Both ends of a connection with short times.
-struct slow_visit {
-  std::array<int, 2> sockets = [] {
-    std::array<int, 2> made{};
-    CAF_REQUIRE_EQUAL(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, made.data()), 0);
-    return made;
-  }();
-  net::http_connection port{sockets[0], nullptr, {.head = 100ms, .body = 100ms, .answer = 100ms}};
-  test::raw_socket visitor{sockets[1]};
-};
+constexpr std::size_t mebibyte = 1 << 20;
 
 /// Opens `count` streams at `path`. The next one gets `refusal`, until a visitor leaves.
 void overfill(const std::string& path, std::size_t count, const std::string& refusal) {
   web_node node;
   CAF_REQUIRE(node.is_up());
-  std::vector<std::unique_ptr<test::raw_socket>> streams;
+  std::vector<std::unique_ptr<visitor>> streams;
   auto opens = [&] {
-    auto next = std::make_unique<test::raw_socket>(node.where());
-    next->send("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    if (next->receive(12) != "HTTP/1.1 200")
+    auto next = std::make_unique<visitor>(node.port);
+    if (next->ask("GET " + path).status != 200)
       return false;
     streams.push_back(std::move(next));
     return true;
   };
   while (streams.size() < count)
     CAF_REQUIRE(opens());
-  httplib::Client client{"127.0.0.1", node.port};
-  auto refused = get(client, path);
-  CAF_MESSAGE(refused.text);
+  auto refused = visitor{node.port}.ask("GET " + path);
+  CAF_MESSAGE(refused.body);
   CAF_CHECK_EQUAL(refused.status, 503);
-  CAF_CHECK(refused.text.find(refusal) != std::string::npos);
+  CAF_CHECK(refused.body.find(refusal) != std::string::npos);
   streams.pop_back();
   CAF_CHECK(test::eventually([&] { // a stream of the log notices a closed connection with its next entries
     return call(node.node, propose{.type = "t", .payloads = "x", .key = "t"}).ok() && opens();
@@ -55,23 +40,237 @@ void overfill(const std::string& path, std::size_t count, const std::string& ref
 } // namespace
 
 CAF_TEST(a visitor that stops in any part of a request is given up) {
-  CAF_CHECK(!slow_visit{}.port.read_head(10ms));
-  slow_visit in_head;
-  in_head.visitor.send("GET / HT");
-  CAF_CHECK(in_head.port.read_head(1min) == "GET / HT");
-  slow_visit in_body;
-  in_body.visitor.send("ab");
-  in_body.port.begin({}, 3);
-  std::array<char, 3> body{};
-  while (in_body.port.read(body.data(), body.size()) > 0)
-    CAF_CHECK(body[0] == 'a');
-  CAF_CHECK(in_body.port.has_unread_body());
-  std::string answer(8 << 20, 'x');
-  CAF_CHECK_EQUAL(slow_visit{}.port.write(answer.data(), answer.size()), -1);
+  auto rest_after = [](net::http_limits limits, const std::string& text) {
+    bare_port port{limits};
+    visitor one{port.port};
+    one.send(text);
+    return one.rest().value_or("still open").substr(0, 12);
+  };
+  CAF_CHECK_EQUAL(rest_after({.idle = 100ms}, ""), "");
+  CAF_CHECK_EQUAL(rest_after({.head = 100ms}, "GET / HT"), "HTTP/1.1 408");
+  CAF_CHECK_EQUAL(rest_after({.body = 100ms}, request_text("PUT /size", "Content-Length: 3\r\n") + "ab"),
+                  "HTTP/1.1 408");
+  tls_setting tls;
+  bare_port secure{{.handshake = 100ms}, net::tls_factory::load_for_visitors(tls.settings.security).value()};
+  visitor in_handshake{secure.port};
+  in_handshake.send("\x16\x03\x01");
+  CAF_CHECK(in_handshake.rest() == "");
+  bare_port port{{.answer = 100ms}};
+  visitor deaf{port.port}, gone{port.port};
+  call_count closed;
+  auto reply = port.stream_to(deaf);
+  reply->on_close(closed.callback());
+  reply->write(std::string(32 * mebibyte, 'x'));
+  CAF_CHECK(closed.reaches(1));
+  gone.send(request_text("GET /held"));
+  gone.end_sending();
+  CAF_CHECK(gone.rest() == "");
+}
+
+CAF_TEST(the kernel keeps few answers for a stranger that does not read) {
+  bare_port port{{.idle = 1h, .answer = 100ms}};
+  visitor deaf{port.port};
+  std::string requests;
+  for (auto i = 0; i < 5000; ++i) // the usual buffer of the kernel would take all answers
+    requests += "GET /probe HTTP/1.1\r\nHost: x\r\n\r\n";
+  deaf.send(requests);
+  CAF_CHECK(test::eventually([&] { return !deaf.send("\r\n"); }));
+}
+
+CAF_TEST(an idle event stream gets comments) {
+  bare_port port{{.silence = 10ms}};
+  visitor one{port.port};
+  auto reply = port.stream_to(one, "text/event-stream");
+  CAF_CHECK(one.chunk() == ": still here\n\n" && one.chunk() == ": still here\n\n");
+}
+
+CAF_TEST(the number of connections follows the limit of open files) {
+  CAF_CHECK_EQUAL(net::connections_allowed(64, 8192), 8u);
+  CAF_CHECK_EQUAL(net::connections_allowed(1024, 8192), 128u);
+  CAF_CHECK_EQUAL(net::connections_allowed(8192, 8192), 6144u);
+  CAF_CHECK_EQUAL(net::connections_allowed(SIZE_MAX, 8192), 8192u);
+}
+
+CAF_TEST(at a full port strangers replace each other and no other connection) {
+  bare_port port{{.connections_max = 16}};
+  visitor idle{port.port}, watching{port.port}, probing{port.port};
+  CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
+  auto stream = port.stream_to(watching);
+  visitors flood;
+  while (flood.size() < 100)
+    flood.emplace_back(port.port, nullptr, "127.0.0.2").send(flood.size() % 2 == 0 ? "GET /pro" : "x\r\n\r\n..");
+  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("GET /probe").status, 200);
+  CAF_CHECK(flood.front().rest().has_value());
+  CAF_CHECK_EQUAL(probing.ask("GET /probe").status, 200); // the oldest stranger, but from another address
+  CAF_CHECK_EQUAL(idle.ask("PUT /size").status, 200);
+  stream->write("alive");
+  CAF_CHECK(watching.chunk() == "alive");
+}
+
+CAF_TEST(a new visitor does not wait for a request of each stranger) {
+  std::promise<void> gate;
+  call_count stopped;
+  std::atomic<std::size_t> flooding{0}, before_probe{0};
+  bare_port port{{}, {}, [&, opened = gate.get_future().share()](const std::string& target) {
+                   if (target == "/gate") {
+                     stopped.callback()();
+                     opened.wait_for(test::patience);
+                   }
+                   flooding += target == "/flood" ? 1 : 0;
+                   before_probe = target == "/probe" ? flooding.load() : before_probe.load();
+                 }};
+  visitors flood;
+  while (flood.size() < 300)
+    CAF_REQUIRE_EQUAL(flood.emplace_back(port.port).ask("GET /first").status, 404);
+  flood.front().send(request_text("GET /gate"));
+  CAF_REQUIRE(stopped.reaches(1));
+  for (auto& each : flood)
+    each.send(request_text("GET /flood") + request_text("GET /flood"));
+  visitor probing{port.port};
+  probing.send(request_text("GET /probe"));
+  gate.set_value();
+  CAF_CHECK_EQUAL(probing.answer().status, 200);
+  CAF_CHECK_LESS(before_probe.load(), flood.size() / 2);
+  CAF_CHECK(flood.back().answer().status == 404 && flood.back().answer().status == 404);
+}
+
+CAF_TEST(connections with credentials replace idle ones and leave places for probes) {
+  bare_port port{{.connections_max = 16}};
+  visitor idle{port.port};
+  CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
+  visitors busy;
+  std::vector<reply_ptr> replies;
+  while (busy.size() < 14) {
+    busy.emplace_back(port.port).send(request_text("GET /held"));
+    replies.push_back(port.held.next());
+  }
+  CAF_CHECK(idle.rest() == "");
+  auto refused = visitor{port.port}.ask("PUT /size");
+  CAF_CHECK(refused.status == 503 && refused.body.find("14 connections with credentials") != std::string::npos);
+  CAF_CHECK_EQUAL(visitor{port.port}.ask("GET /probe").status, 200);
+  replies.front()->send({});
+  CAF_CHECK_EQUAL(busy.front().answer().status, 200);
+  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size").status, 200);
+}
+
+CAF_TEST(unfinished handshakes are closed when they need too much memory) {
+  tls_setting tls;
+  bare_port port{{.stranger_bytes = mebibyte, .handshake = 1h},
+                 net::tls_factory::load_for_visitors(tls.settings.security).value()};
+  visitor proved{port.port, tls.dialing.get()};
+  CAF_REQUIRE_EQUAL(proved.ask("PUT /size").status, 200);
+  visitors flood;
+  while (flood.size() < 50)
+    flood.emplace_back(port.port).send("\x16\x03\x01");
+  CAF_CHECK(flood.front().rest() == "");
+  CAF_CHECK_EQUAL(visitor(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
+  CAF_CHECK_EQUAL(proved.ask("PUT /size").status, 200);
+}
+
+CAF_TEST(a visitor that has left costs no handshake and one that sends in parts gets it) {
+  struct gated_factory : net::channel_factory {
+    net::channel_ptr make(net::channel_side side, node_id expected, const std::string& host) const override {
+      ++made;
+      opened.wait_for(test::patience);
+      return real->make(side, expected, host);
+    }
+
+    std::string describe() const override {
+      return {};
+    }
+
+    net::channel_factory_ptr real;
+    std::shared_future<void> opened;
+    mutable std::atomic<int> made{0};
+  };
+  tls_setting tls;
+  std::promise<void> gate;
+  auto factory = std::make_shared<gated_factory>();
+  factory->real = net::tls_factory::load_for_visitors(tls.settings.security).value();
+  factory->opened = gate.get_future().share();
+  bare_port port{{}, factory};
+  net::channel_bytes hello;
+  CAF_REQUIRE(tls.dialing->make(net::channel_side::dialing, {}, "127.0.0.1")->start(hello));
+  visitor in_parts{port.port};
+  in_parts.send({hello.begin(), hello.begin() + 9});
+  CAF_REQUIRE(test::eventually([&] { return factory->made == 1; }));
+  in_parts.send({hello.begin() + 9, hello.end()});
+  for (auto i = 0; i < 20; ++i) {
+    visitor leaving{port.port, tls.dialing.get()};
+    leaving.end_sending();
+    CAF_REQUIRE(leaving.rest() == "");
+  }
+  gate.set_value();
+  CAF_CHECK_EQUAL(visitor(port.port, tls.dialing.get()).ask("GET /probe").status, 200);
+  CAF_CHECK_EQUAL(factory->made.load(), 2);
+  CAF_CHECK(in_parts.take(2) == "\x16\x03");
+}
+
+CAF_TEST(large bodies wait for memory and all arrive while small ones pass) {
+  bare_port port{{.body_bytes = 2 * mebibyte}};
+  std::vector<std::future<int>> senders;
+  while (senders.size() < 40)
+    senders.push_back(std::async(
+      std::launch::async, [&] { return visitor{port.port}.ask("PUT /held", {}, std::string(mebibyte, 'x')).status; }));
+  std::size_t most = 0;
+  for (std::size_t left = senders.size(); left > 0; --left) {
+    CAF_REQUIRE(test::eventually([&] { return port.held.size() >= std::min<std::size_t>(left, 2); }));
+    for (auto i = 0; i < 20; ++i) // each gives the port a turn to read more
+      CAF_REQUIRE_EQUAL(visitor{port.port}.ask("PUT /size", {}, "small").body, "5");
+    most = std::max(most, port.held.size());
+    port.held.next()->send({});
+  }
+  CAF_CHECK(most <= 4);
+  for (auto& each : senders)
+    CAF_CHECK_EQUAL(each.get(), 200);
+}
+
+CAF_TEST(slow senders lose the memory that others wait for) {
+  bare_port port{{.body_bytes = mebibyte / 8, .body = 1h}};
+  visitors slow;
+  while (slow.size() < 4) // the buffers of the kernel take the bytes that the port does not read
+    slow.emplace_back(port.port).send(request_text("PUT /size", "Content-Length: 2000000\r\n")
+                                      + std::string(60'000, 'x'));
+  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size", {}, std::string(2 * mebibyte, 'x')).body, "2097152");
+  CAF_CHECK_EQUAL(slow.front().answer().status, 408);
+}
+
+CAF_TEST(the slowest reader is closed when the unsent answers need too much memory) {
+  bare_port port{{.unsent_bytes = 40 * mebibyte, .answer = 1h}};
+  visitor deaf{port.port}, reading{port.port};
+  for (auto* each : {&deaf, &reading}) {
+    each->send(request_text("GET /held"));
+    port.held.next()->send({200, std::string(48 * mebibyte, 'x')});
+  }
+  CAF_CHECK_EQUAL(reading.answer().body.size(), 48 * mebibyte);
+  CAF_CHECK(deaf.rest().value().size() < 48 * mebibyte);
+}
+
+CAF_TEST(a full lane refuses work and drops that of visitors that have left) {
+  net::work_lane lane{1, 3};
+  std::promise<void> release;
+  auto released = release.get_future();
+  call_count begun;
+  std::string order;
+  std::atomic<bool> stays{true};
+  lane.add({[&] {
+    begun.callback()();
+    released.wait();
+  }});
+  CAF_REQUIRE(begun.reaches(1));
+  CAF_CHECK(lane.add({[&] { order += "1"; }}, "a") && lane.add({[&] { order += "2"; }}, "a"));
+  CAF_CHECK(lane.add({[&] { order += "3"; }, [&] { return stays.load(); }}, "a"));
+  CAF_CHECK(!lane.add({[&] { order += "4"; }}, "b"));
+  stays = false;
+  CAF_CHECK(lane.add({[&] { order += "5"; }}, "b"));
+  release.set_value();
+  lane.finish();
+  CAF_CHECK_EQUAL(order, "152"); // the senders take turns
 }
 
 CAF_TEST(a closed event stream makes room for the next one) {
-  overfill("/v1/events", 32, "32 event streams: close one");
+  if (!test::skipped(test::raise_descriptors(8192) < 8192 ? "the limit of open files is below 8192" : ""))
+    overfill("/v1/events", 2048, "2048 streams: close one");
 }
 
 CAF_TEST(a closed copy or hold makes room for the next one) {
@@ -80,13 +279,16 @@ CAF_TEST(a closed copy or hold makes room for the next one) {
 }
 
 CAF_TEST(a stream with too many unread events ends instead of skipping one) {
-  net::event_queue events{std::make_shared<const net::wake_signal>()};
-  std::string most(8 << 20, 'e');
-  events.add(most);
-  CAF_CHECK(events.take() == most);
-  events.add(most);
-  events.add("e");
-  CAF_CHECK(!events.take());
+  bare_port port;
+  visitor one{port.port};
+  auto reply = port.stream_to(one);
+  call_count sent;
+  std::string most(8 * mebibyte, 'e');
+  reply->write(most, sent.callback());
+  CAF_CHECK(one.chunk() == most && sent.reaches(1));
+  for (const auto& piece : {most, most, most, std::string{"after the gap"}}) // more than the buffers of the kernel take
+    reply->write(piece);
+  CAF_CHECK(one.rest().value().find("gap") == std::string::npos);
 }
 
 CAF_TEST(too many values and too long a timeout are refused with the maximum) {

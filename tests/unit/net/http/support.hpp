@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <sstream>
 #include <string>
 
 #include <arpa/inet.h>
@@ -44,12 +45,23 @@ struct last_words : keyed_map {
 /// One node with an actor system of its own.
 class web_node {
 public:
-  explicit web_node(raft_config settings = raft_config::quick()) : port{free_port()} {
+  using route_maker = std::function<std::vector<http_route>(caf::actor_system&)>;
+
+  web_node(raft_config settings, const std::vector<http_route>& routes)
+    : web_node{std::move(settings), [&](caf::actor_system&) { return routes; }} {}
+
+  /// `exports`: true if the state machine has files, and can therefore export its state.
+  explicit web_node(raft_config settings = raft_config::quick(), const route_maker& routes = {}, bool exports = false)
+    : port{free_port()} {
     settings.http_port = port;
     settings.data_dir = directory_ / "log";
     if (settings.node_name.empty())
       settings.node_name = "n1";
-    auto started = spawn_raft(system_, settings, spawn_keyed_state<last_words>(system_));
+    keyed_state_options options;
+    if (exports)
+      options.folder = directory_ / "state";
+    auto machine = spawn_keyed_state<last_words>(system_, options);
+    auto started = routes ? spawn_with(settings, routes(system_), machine) : spawn_raft(system_, settings, machine);
     if (started)
       node = *std::move(started);
     else
@@ -81,10 +93,37 @@ public:
   bool stopped = false; ///< True after an orderly stop.
 
 private:
+  result<raft_actor> spawn_with(raft_config settings, std::vector<http_route> routes, const machine_handle& machine) {
+    raft_parts parts{.wal = memory_wal(), .transport = middleman_transport(), .http_routes = std::move(routes)};
+    std::istringstream members{settings.initial_members};
+    for (std::string text; std::getline(members, text, ',');) {
+      auto member = parse_member(text).value();
+      parts.bootstrap.names.emplace(member.node.id, member.name);
+      parts.bootstrap.members.push_back(member.node);
+      if (member.name == settings.node_name)
+        settings.port = member.node.address.port;
+    }
+    settings.initial_members = {};
+    return spawn_raft(system_, settings, std::move(parts), machine);
+  }
+
   test::temporary_directory directory_{true};
   test::middleman_config config_;
   caf::actor_system system_{config_};
 };
+
+/// Starts n1, n2 and n3 as one cluster with one partition besides partition 0.
+inline std::vector<std::unique_ptr<web_node>> three_nodes(const web_node::route_maker& routes = {}) {
+  auto settings = raft_config::quick();
+  for (auto i = 1; i <= 3; ++i)
+    settings.initial_members += (i > 1 ? ",n" : "n") + std::to_string(i) + "@127.0.0.1:" + std::to_string(free_port());
+  std::vector<std::unique_ptr<web_node>> nodes;
+  for (auto i = 1; i <= 3; ++i) {
+    settings.node_name = "n" + std::to_string(i);
+    nodes.push_back(std::make_unique<web_node>(settings, routes, true));
+  }
+  return nodes;
+}
 
 /// An answer with its body as JSON, if it has one.
 struct web_answer {
