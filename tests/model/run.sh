@@ -56,6 +56,10 @@ if [ "${1:-disks}" = disks ]; then
   done
 fi
 if [ "${1:-split}" = split ]; then
-  check "one operation, three terms" split -DOPERATIONS=1 -DTERMS=3
-  check "two operations, two terms" split -DOPERATIONS=2 -DTERMS=2
+  check "one operation, two attempts, three writes" split -DWRITES=3
+  check "two operations, two attempts" split -DOPERATIONS=2
+  for bug in LAST_WITHOUT_FENCE FENCE_NOT_APPLIED REPETITION_IS_NEW CURSOR_OF_ANY_EXPORT EXPORT_OUTLIVES_TERM \
+    ATTEMPT_REPLACES_COMPLETE LATE_FENCE; do
+    check_fails "split, seeded bug $bug" split -D$bug
+  done
 fi
