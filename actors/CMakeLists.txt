@@ -31,6 +31,7 @@ kommander_folder(peers USES replicated
 kommander_folder(partition USES peers swim wal_scheduler
   CORES partition/compaction_core.cpp partition/delivery_core.cpp partition/snapshot_stream.cpp
         partition/log_tail.cpp partition/page_reader.cpp partition/replica_watch.cpp partition/snapshot_gate.cpp
+        partition/export_core.cpp
   ACTORS partition/partition_actor.cpp partition/partition_routes.cpp partition/local_replica.cpp
          partition/copy_service.cpp partition/group_changes.cpp partition/log_compactor.cpp partition/machine_driver.cpp
          partition/proposal_admission.cpp partition/range_mover.cpp partition/replica_reports.cpp partition/replies.cpp
@@ -39,7 +40,7 @@ kommander_folder(coordinator USES partition COLD
   CORES coordinator/placement/balance_core.cpp coordinator/placement/balance_planner.cpp coordinator/split_merge/driver.cpp
         coordinator/members/eviction.cpp coordinator/founding/founding_core.cpp coordinator/members/join_tracker.cpp coordinator/members/own_membership.cpp
         coordinator/members/roster_manager.cpp coordinator/placement/placement_core.cpp coordinator/placement/placement_planner.cpp
-        coordinator/work_watch.cpp
+        coordinator/work_watch.cpp coordinator/split_merge/growth_core.cpp coordinator/split_merge/growth_planner.cpp
   ACTORS coordinator/coordinator_actor.cpp coordinator/founding/founding_actor.cpp coordinator/members/member_actor.cpp)
 kommander_folder(client USES common
   CORES client/client_core.cpp client/client_sessions.cpp client/feed_core.cpp
@@ -62,6 +63,9 @@ kommander_folder(offline USES node COLD
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(keyed_state USES common
   ACTORS keyed_state/keyed_state_actor.cpp keyed_state/pair_list.cpp keyed_state/state_file.cpp)
+kommander_folder(store USES common LINK RocksDB::rocksdb-shared
+  ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_watch.cpp store/exports.cpp store/half.cpp
+         store/partition_store.cpp store/records.cpp store/row_changes.cpp store/store_actor.cpp)
 kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)

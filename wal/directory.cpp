@@ -76,6 +76,22 @@ bool may_hold_log(const std::string& path) {
   return error ? error != std::errc::no_such_file_or_directory : !adapter_in(path).empty();
 }
 
+result<std::string> log_folder_of(const std::string& data_dir) {
+  namespace fs = std::filesystem;
+  if (data_dir.empty())
+    return unusable(data_dir, "the path is empty");
+  if (!adapter_in(data_dir).empty())
+    return unusable(data_dir,
+                    "it has the files of a log or a store itself, but these belong into its folders 'log' and "
+                    "'store'. Name the directory above them, or an empty one");
+  std::error_code ignored;
+  auto folder = (fs::path{data_dir} / "log").string();
+  if (fs::is_symlink(folder, ignored) && fs::status(folder, ignored).type() == fs::file_type::not_found)
+    return unusable(data_dir, "its 'log' is a link to " + fs::read_symlink(folder, ignored).string()
+                                + ", which is missing. Mount that disk, or create that folder");
+  return folder;
+}
+
 result<done> refuse_other_log(const std::string& path, std::string_view adapter) {
   auto present = adapter_in(path);
   if (present.empty() || present == adapter)

@@ -75,7 +75,8 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
   auto waiting = ended->get_future();
   receiver->home_system->spawn([=, to = std::move(ended)](caf::event_based_actor* self) {
     cafx::use_library_handlers(self);
-    auto end = [self, to](failure why) {
+    auto end = [self, to, watched = receiver->address()](failure why) {
+      self->demonitor(watched); // otherwise the receiver keeps the memory of this actor until its own end
       to->set_value(std::move(why));
       self->quit();
     };

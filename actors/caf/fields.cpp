@@ -43,14 +43,15 @@ KOMMANDER_INSPECT(hash_range, x.first, x.last)
 KOMMANDER_INSPECT(partition_placement, x.factor, x.replicas, x.former, x.phase, x.version, x.read_only)
 KOMMANDER_INSPECT(leader_preference, x.node, x.zone)
 KOMMANDER_INSPECT(partition_info, x.id, x.state, x.routed, x.range, x.current, x.created, x.created_by_split,
-                  x.initial_range, x.initial_voters, x.placement, x.preferred, x.initial_machine_version)
+                  x.initial_range, x.initial_voters, x.placement, x.preferred, x.initial_machine_version,
+                  x.automatic_boundary)
 KOMMANDER_INSPECT(operation_info, x.id, x.kind, x.phase, x.source, x.target, x.routed, x.moving,
-                  x.application_moves_data, x.source_generation, x.target_generation, x.reason)
+                  x.application_moves_data, x.source_generation, x.target_generation, x.reason, x.automatic)
 KOMMANDER_INSPECT(member_info, x.id, x.address, x.zone, x.role, x.joined, x.evicted, x.name, x.client, x.maintenance,
                   x.format, x.machine_version, x.read_only)
 KOMMANDER_INSPECT(cluster_roster, x.version, x.members)
 KOMMANDER_INSPECT(partition_map, x.version, x.partitions, x.operations, x.next_id, x.replication_factor, x.roster,
-                  x.preferred, x.format, x.machine_version)
+                  x.preferred, x.format, x.machine_version, x.paused)
 KOMMANDER_INSPECT(change_partitions, x.what, x.partition, x.other, x.routed, x.range, x.boundary,
                   x.application_moves_data, x.allow_unowned_range, x.force, x.operation, x.replication_factor,
                   x.timeout, x.wait, x.preferred)
@@ -82,28 +83,31 @@ KOMMANDER_INSPECT_WITH(peer_status, (x.name), x.peer, x.match, x.next, x.recentl
 KOMMANDER_INSPECT(partition_load, x.uncommitted_entries, x.uncommitted_bytes, x.wal_queue_entries, x.wal_queue_bytes,
                   x.waiting_reads, x.operations_per_second, x.commit_wait_p50, x.commit_wait_p99, x.disk_stalled,
                   x.machine_stalled)
+KOMMANDER_INSPECT(split_basis, x.current, x.middle.key_hash, x.middle.bytes_below, x.divisible)
+KOMMANDER_INSPECT(blocked_resize, x.partition, x.text, x.remedy)
 KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, x.leader, x.first, x.kept, x.holds,
                        x.last, x.commit, x.applied, x.waiting_proposals, x.pending_tickets, x.sessions,
                        x.counted_sessions, x.checkpoint, x.ready, x.votes, x.restored, x.quiesced, x.load,
                        x.snapshot_required, x.quarantined, x.peers, x.failure, x.quarantine_reason, x.compaction,
                        x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
-                       x.machine_version, x.reseeding)
+                       x.machine_version, x.reseeding, x.basis)
 KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
 KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
                        x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
                        x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors,
                        x.descriptors_max, x.certificate_seconds, x.certificate_seconds_left, x.disconnected,
                        x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage,
-                       x.log_failure, x.worker_problems, x.machine_version, x.cluster_machine_version)
-KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version)
+                       x.log_failure, x.worker_problems, x.machine_version, x.cluster_machine_version, x.room_bytes,
+                       x.blocked_resizes, x.machine_name)
+KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
-KOMMANDER_INSPECT(member_diagnosis, x.node, x.health)
-KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.obstacle)
+KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.room_bytes)
+KOMMANDER_INSPECT(partition_diagnosis, x.partition, x.health, x.leader, x.voters, x.obstacle, x.state_bytes, x.basis)
 KOMMANDER_INSPECT(stop_verdict, x.safe, x.partitions, x.reason)
 KOMMANDER_INSPECT(get_diagnosis, x.without, x.departs, x.age_max)
 KOMMANDER_INSPECT(diagnosis, x.node, x.findings, x.members, x.partitions, x.obstacle, x.without)
 KOMMANDER_INSPECT(log_cursor, x.stage, x.partition, x.next, x.keys, x.keyless, x.routed, x.operation, x.source,
-                  x.cluster)
+                  x.cluster, x.era)
 KOMMANDER_INSPECT(read_applied, x.from, x.until, x.bytes_max, x.turn, x.waits)
 KOMMANDER_INSPECT(applied_page, x.code, x.leader, x.reason, x.next, x.entries, x.merged)
 

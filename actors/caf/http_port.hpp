@@ -4,16 +4,21 @@
 #include <cstddef>
 
 #include "kommander/config.hpp"
+#include "kommander/http.hpp"
 #include "kommander/messages.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander {
 
-/// Maximum number of connections. Further ones replace idle ones.
-inline constexpr std::size_t http_connections_max = 64;
+/// Connections for which a node raises the limit of open files. The port takes more if the limit is higher.
+inline constexpr std::size_t http_connections_min = 128;
+
+/// Checks the routes of the application. An error names the route, the rule and the remedy.
+result<done> check_http_routes(const raft_config& config, const std::vector<http_route>& routes);
 
 /// Opens the port `http_port` at `host`, and returns its address. It closes with the node, and does not keep the node
 /// alive. An error names the wrong setting, the file or the address.
-result<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config);
+result<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config,
+                                std::vector<http_route> routes);
 
 } // namespace kommander

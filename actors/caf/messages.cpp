@@ -150,6 +150,10 @@ change_partitions clear_preference(partition_id id) {
   return change_of(map_change::prefer, id);
 }
 
+change_partitions pause_resizing() {
+  return change_of(map_change::pause);
+}
+
 change_partitions await_operation(operation_id id, std::chrono::milliseconds timeout) {
   auto result = change_of(map_change::await);
   result.operation = id;

@@ -175,11 +175,11 @@ public:
     return {
       [this](client_write& x) { return on_write(x); },
       [this](client_read& x) {
-        return take(reads_, x, {route_key(x.key), request_bytes, false, x.policy}, 0);
+        return take(reads_, x, {x.key.hash(), request_bytes, false, x.policy}, 0);
       },
       [this](client_query& x) {
         auto bytes = request_bytes + x.payload.size();
-        return take(queries_, x, {route_key(x.key), bytes, false, x.policy}, bytes);
+        return take(queries_, x, {x.key.hash(), bytes, false, x.policy}, bytes);
       },
       [this](worker_request& x) { return on_worker_request(x); },
       [this](const get_partition_map&) { return core_.map() ? *core_.map() : partition_map{}; },
@@ -219,6 +219,11 @@ private:
       return member->name;
     auto known = nodes_.find(id);
     return known != nodes_.end() ? known->second.name : "node " + to_string(id);
+  }
+
+  /// False if the application has named only nodes of this process. The client may then have no credentials for a port.
+  [[nodiscard]] bool uses_ports() const {
+    return std::ranges::any_of(nodes_, [](const auto& each) { return each.second.address.port != 0; });
   }
 
   /// Adds a node, or replaces its address or handle.
@@ -317,10 +322,10 @@ private:
   // -- requests -----------------------------------------------------------------------------------------------------
 
   caf::result<client_write_result> on_write(client_write& write) {
-    auto bytes = request_bytes + write.key.size() + write.type.size();
+    auto bytes = request_bytes + write.type.size();
     for (const auto& payload : write.payloads)
       bytes += payload.size();
-    return take(writes_, write, {route_key(write.key), bytes}, bytes + write.payloads.size() * sizeof(std::uint64_t));
+    return take(writes_, write, {write.key.hash(), bytes}, bytes + write.payloads.size() * sizeof(std::uint64_t));
   }
 
   caf::result<worker_result> on_worker_request(worker_request& asked) {
@@ -338,8 +343,10 @@ private:
   template <class Request, class Result>
   caf::result<Result> take(open_calls<Request, Result>& open, Request& what, const client_request& wanted,
                            std::size_t message_bytes) {
-    auto is_remote = [](const auto& each) { return each.second.address.port != 0; };
-    if (message_bytes > config_.request_bytes_max && std::ranges::any_of(nodes_, is_remote))
+    if (!wanted.is_for_worker && wanted.key_hash > key_hash_max)
+      return refused_call<Result>(status::invalid_argument,
+                                  "the request has no valid key: set its key, for example .key = \"orders/17\"");
+    if (message_bytes > config_.request_bytes_max && uses_ports())
       return refused_call<Result>(status::payload_too_large, "the request has about " + std::to_string(message_bytes)
                                                                + " bytes, but request_bytes_max is "
                                                                + std::to_string(config_.request_bytes_max)
@@ -483,7 +490,7 @@ private:
 
   /// Finds nodes that the configuration does not name, follows their addresses, and forgets them after they have left.
   void follow_roster(const cluster_roster& roster) {
-    if (roster.version < roster_version_)
+    if (roster.version < roster_version_ || !uses_ports())
       return;
     roster_version_ = roster.version;
     std::erase_if(nodes_, [&](const auto& each) {

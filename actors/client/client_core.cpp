@@ -92,7 +92,7 @@ void client_core::answered(request_number number, std::uint64_t attempt, const n
   auto node = request.node;
   end_attempt(number, request);
   auto& queue = queues_[*request.partition];
-  queue.forwards = verdict.leader && verdict.leader != node && !is_usable(verdict.leader);
+  queue.forwards = needs_forwarding(queue, node, verdict);
   if (is_machine_result(verdict.code)) {
     avoided_.erase(node);
     queue.failures = 0;
@@ -245,6 +245,18 @@ void client_core::enqueue(request_number number, const open_request& request, bo
 
 bool client_core::is_usable(node_id node) const {
   return nodes_.contains(node) && !avoided_.contains(node);
+}
+
+/// A node without a working replica knows no leader, but finds it. A replica without a leader rather refuses at once, so
+/// that the outcome stays known.
+bool client_core::needs_forwarding(const partition_queue& queue, node_id node, const node_verdict& verdict) const {
+  if (verdict.leader)
+    return verdict.leader != node && !is_usable(verdict.leader);
+  if (is_machine_result(verdict.code))
+    return queue.forwards;
+  auto lacks_replica = verdict.code == status::not_hosted || verdict.code == status::restore_in_progress
+                       || verdict.code == status::errored;
+  return lacks_replica && std::ranges::all_of(nodes_, &decltype(nodes_)::value_type::second);
 }
 
 /// Rotates through the reachable nodes. Requires at least one.

@@ -14,6 +14,7 @@
 ///  - The outcome is unknown (`proposal_timeout`, `replication_failed`, `storage_failed`, a lost node): repeat at the
 ///    next node.
 ///  - The node names a leader without a connection, or one that was silent: ask another node to forward the requests.
+///  - The node has no working replica, and the client has only nodes of its process: the same.
 ///  - `session_expired`: use a new session if no earlier attempt may have been applied. Otherwise the request fails.
 ///  - The request is invalid (`invalid_argument`, `payload_too_large`, `unauthorized`): it fails.
 ///
@@ -187,6 +188,7 @@ private:
   void enqueue(request_number number, const open_request& request, bool in_front);
   std::optional<node_id> target(partition_queue& queue, request_number number, const open_request& request);
   [[nodiscard]] bool is_usable(node_id node) const;
+  [[nodiscard]] bool needs_forwarding(const partition_queue& queue, node_id node, const node_verdict& verdict) const;
   [[nodiscard]] duration patience_for(const open_request& request) const;
   [[nodiscard]] std::uint64_t clock() const noexcept;
   node_id next_node();

@@ -1,4 +1,5 @@
 // The actor behind `follow_log`. It lives as long as it has an open read, a pause, or a message at its listener.
+#include "actors/client/cursor_order.hpp"
 #include "actors/client/feed_core.hpp"
 #include "actors/common/times.hpp"
 #include "kommander/call.hpp"
@@ -108,7 +109,7 @@ private:
 
   void end(const std::optional<failure>& why = {}) {
     if (auto listener = std::exchange(listener_, {}); listener && why)
-      send(listener, follow_ended{why->code, why->message});
+      send(listener, follow_ended{why->code, why->message, core_.needed()});
     quit();
   }
 
@@ -145,6 +146,52 @@ result<std::vector<log_cursor>> first_cursors(const follow_options& from) {
 }
 
 } // namespace
+
+result<feed_position> feed_position::parse(const bytes& position) {
+  auto found = decode_position(position);
+  if (!found || !found->back().routed)
+    return invalid_argument("the position cannot be read: pass followed_entries::position of a feed by keys unchanged");
+  return feed_position{std::move(*found)};
+}
+
+bytes feed_position::encoded() const {
+  return encode_position(cursors_);
+}
+
+bool feed_position::is_comparable(const feed_position& other) const noexcept {
+  return cursors_.front().cluster == other.cursors_.front().cluster;
+}
+
+bool feed_position::covers(const feed_position& other, hash_range keys) const noexcept {
+  for (const auto& own : cursors_of(cursors_, keys))
+    for (const auto& theirs :
+         cursors_of(other.cursors_, {std::max(keys.first, own.keys.first), std::min(keys.last, own.keys.last)}))
+      if (precedes(own, theirs))
+        return false;
+  return true;
+}
+
+bool feed_position::is_after(partition_id partition, log_index index, std::uint32_t key_hash,
+                             const feed_position& message) const noexcept {
+  auto own = cursors_of(cursors_, {key_hash, key_hash});
+  auto theirs = cursors_of(message.cursors_, {key_hash, key_hash});
+  return !own.empty() && !theirs.empty()
+         && precedes({.stage = cursor_stage::reading, .partition = partition, .next = index, .era = theirs.front().era},
+                     own.front());
+}
+
+feed_position feed_position::earliest(const feed_position& other) const {
+  return feed_position{combined(cursors_, other.cursors_, false)};
+}
+
+feed_position feed_position::latest(const feed_position& other) const {
+  return feed_position{combined(cursors_, other.cursors_, true)};
+}
+
+feed_position feed_position::around(std::uint32_t key_hash) const {
+  auto found = cursors_of(cursors_, {key_hash, key_hash});
+  return found.empty() ? *this : feed_position{{found.front()}};
+}
 
 result<log_feed> follow_log(const feed_source& source, const follow_options& from, entry_listener listener) {
   if (!source || !listener)

@@ -25,14 +25,50 @@ bool adjoins(const log_cursor& low, const log_cursor& high) noexcept {
          && low.partition == high.partition && low.keys.last + 1 == high.keys.first;
 }
 
+/// `next_key`: the key after those of the cursor before.
+template <class Codec>
+void packed_fields(Codec& codec, log_cursor& cursor, std::uint32_t& next_key) {
+  auto arrives = cursor.stage == cursor_stage::arriving;
+  auto moves = cursor.operation || cursor.source;
+  auto follows = cursor.keys.first == next_key;
+  auto span = cursor.keys.last - cursor.keys.first;
+  codec.flags(arrives, moves, follows, cursor.keyless, cursor.routed);
+  codec(cursor.partition, cursor.next, cursor.era, span);
+  if (moves)
+    codec(cursor.operation, cursor.source);
+  if (follows)
+    cursor.keys.first = next_key;
+  else
+    codec(cursor.keys.first);
+  cursor.stage = arrives ? cursor_stage::arriving : cursor_stage::reading;
+  cursor.keys.last = cursor.keys.first + span;
+  next_key = cursor.keys.last + 1;
+}
+
 } // namespace
+
+bytes encode_position(const std::vector<log_cursor>& cursors) {
+  std::string result;
+  byte_writer out{result};
+  out.formatted_by([&] {
+    std::uint32_t next_key = 0;
+    out(cursors.empty() ? std::uint64_t{0} : cursors.front().cluster);
+    out.list(cursors, cursors.size(), [&](log_cursor each) { packed_fields(out, each, next_key); });
+  });
+  return bytes{std::move(result)};
+}
 
 std::optional<std::vector<log_cursor>> decode_position(const bytes& position) {
   byte_reader in{position};
   std::vector<log_cursor> cursors;
-  in.get_format();
-  in.list(cursors);
-  auto is_valid = [](const log_cursor& cursor) { return has_begun(cursor) && cursor.next; };
+  std::uint64_t cluster = 0;
+  std::uint32_t next_key = 0;
+  in.formatted(cluster);
+  in.list(cursors, position.size(), [&](log_cursor& each) {
+    packed_fields(in, each, next_key);
+    each.cluster = cluster;
+  });
+  auto is_valid = [](const log_cursor& cursor) { return cursor.keys.is_valid() && cursor.next; };
   auto overlap = [](const log_cursor& low, const log_cursor& high) {
     return high.routed && (!low.routed || low.keys.last >= high.keys.first);
   };
@@ -43,10 +79,11 @@ std::optional<std::vector<log_cursor>> decode_position(const bytes& position) {
 }
 
 bytes feed_core::position() const {
-  std::string result;
-  byte_writer out{result};
-  out.formatted_by([&] { out.list(streams_, streams_.size(), [&](const auto& each) { out(each.second.cursor); }); });
-  return bytes{std::move(result)};
+  std::vector<log_cursor> cursors;
+  cursors.reserve(streams_.size());
+  for (const auto& [key, each] : streams_)
+    cursors.push_back(each.cursor);
+  return encode_position(cursors);
 }
 
 feed_core::feed_core(const std::vector<log_cursor>& position, duration timeout) : timeout_{timeout} {
@@ -94,6 +131,7 @@ void feed_core::add(log_cursor cursor, std::uint64_t turn) {
       continue;
     cursor.keys = {std::min(cursor.keys.first, theirs.keys.first), std::max(cursor.keys.last, theirs.keys.last)};
     cursor.operation = std::max(cursor.operation, theirs.operation);
+    cursor.era = std::max(cursor.era, theirs.era);
     streams_.erase(other);
     streams_.erase(at);
     return add(cursor, turn);
@@ -161,10 +199,13 @@ void feed_core::answered(const feed_read& read, applied_page page, time_point no
     if (!read.what.waits)
       return;
     each.is_asked = false;
+    if (page.code == status::snapshot_required && each.cursor.next != after_all)
+      each.first = std::min(each.first, page.next.empty() ? each.cursor.next + 1 : page.next.front().next);
     if (has_failed)
       return fail(at, {page.code == status::success ? status::errored : page.code, std::move(page.reason)}, now);
     each.failures = 0;
     each.lost.reset();
+    each.first = after_all;
     each.is_idle = !must_wait && now - read.sent >= applied_wait / 2; // a node with too many reads answers early
     due_.emplace(each.is_idle ? now : now + feed_pause_max, at->first);
     return;
@@ -199,6 +240,23 @@ void feed_core::fail(stream_map::iterator at, failure why, time_point now) {
                      + " ms; follow again from the last position. The last answer was: " + why.message};
   else
     due_.emplace(now + std::min(feed_pause_min * (1 << std::min(each.failures - 1, 6u)), feed_pause_max), at->first);
+}
+
+/// It includes the other cursors that are about to fail, so that an application need not learn of them one by one.
+bytes feed_core::needed() const {
+  std::vector<log_cursor> cursors;
+  for (const auto& [key, each] : streams_) {
+    if (!each.lost || each.lost->code != status::snapshot_required || each.failures + 2 < attempts_max
+        || !has_begun(each.cursor))
+      continue;
+    auto& first = cursors.emplace_back(each.cursor);
+    if (first.next == after_all) // any place after the arrival may be valid
+      first = {cursor_stage::reading, first.partition, log_index{1}, first.keys, first.keyless, first.routed, {}, {},
+               first.cluster,         first.operation};
+    else
+      first.next = each.first;
+  }
+  return end_ && end_->code == status::snapshot_required && !cursors.empty() ? encode_position(cursors) : bytes{};
 }
 
 // -- the listener ---------------------------------------------------------------------------------------------------

@@ -19,6 +19,9 @@
 
 namespace kommander {
 
+/// Returns a position. It has about 12 bytes for each cursor, because applications pass it on with each message.
+bytes encode_position(const std::vector<log_cursor>& cursors);
+
 /// Parses a position. Unset if it is invalid.
 std::optional<std::vector<log_cursor>> decode_position(const bytes& position);
 
@@ -61,6 +64,9 @@ public:
     return end_;
   }
 
+  /// Returns `follow_ended::needed`.
+  [[nodiscard]] bytes needed() const;
+
   [[nodiscard]] std::size_t cursors() const noexcept {
     return streams_.size();
   }
@@ -80,6 +86,7 @@ private:
     unsigned failures = 0;
     time_point failing_since = {};
     std::optional<failure> lost = {}; ///< Answer of a replica that lacks the entries, since the last success.
+    log_index first = after_all;      ///< First entry that such a replica could serve.
   };
 
   using stream_map = std::map<stream_key, stream>;

@@ -55,7 +55,8 @@ constexpr setting_info node[] = {
    "Failure domain, for example the rack. Partitions spread their replicas over zones."},
   {MEMBER(data_dir),
    {1, 4096},
-   "Folder of the log. Only for `spawn_raft` without `raft_parts`, as are `initial_members` and `join`."},
+   "Data directory, with the log in its folder `log`. Only for `spawn_raft` without `raft_parts`, as are "
+   "`initial_members` and `join`."},
   {MEMBER(log_level), {0, 0, log_levels}, "Minimum level of the log lines."},
 };
 
@@ -71,6 +72,9 @@ constexpr setting_info cluster[] = {
   {MEMBER(replication_factor),
    {0, members_max},
    "Replicas of each partition of a new cluster. The first leader's value applies. 0: one on every member."},
+  {MEMBER(split_bytes), any,
+   "Size above which a partition is split by itself: at least 64 KiB. Neighbours below a quarter of it are merged. The "
+   "value of partition 0's leader applies. 0: never."},
   {MEMBER(dead_member_eviction_grace),
    {0, timespan.high},
    "Time until a dead member is removed, if a majority of the others is alive. When it returns, it joins again. 0: "
@@ -153,10 +157,12 @@ constexpr setting_info balance[] = {
   {MEMBER(leader_balancer_moves_max), {1, 1024}, "Maximum leaders that move in a round. Two move at a time."},
   {MEMBER(leader_balancer_cooldown), timespan, "Time for which a moved leader stays."},
   {MEMBER(enable_replica_balancer), any, "True if the cluster spreads replicas over the voters."},
-  {MEMBER(replica_balancer_interval), timespan, "Time without changes before a replica moves for balance."},
+  {MEMBER(replica_balancer_interval), timespan,
+   "Time without changes before replicas move for balance. With sizes, automatic splits and earlier moves do not "
+   "count."},
   {MEMBER(replica_moves_max), {1, 1024}, "Maximum partitions with moving replicas at a time."},
   {MEMBER(operation_timeout), timespan,
-   "Time without progress after which a split or merge is rolled back. Moving keys take no writes during the copy. The "
+   "Time without progress after which a split or merge is rolled back. The "
    "value of partition 0's leader applies, and a new leader begins again."},
 };
 
@@ -217,11 +223,16 @@ constexpr setting_info compaction[] = {
   {MEMBER(node_tail_bytes_max), any, "The same limit for all partitions of the node together."},
   {MEMBER(log_tail_grace), timespan,
    "Time for which a leader keeps these entries for a follower that does not answer."},
+  {MEMBER(history_bytes_max), any,
+   "Bytes of recent entries that a partition keeps for feeds that return, unless the disk is low. The source of a "
+   "merge then "
+   "also stays for a minute. 0: none."},
+  {MEMBER(node_history_bytes_max), any, "The same limit for all partitions of the node together."},
   {MEMBER(snapshot_sessions_max), {1, 1024}, "Maximum snapshots that a node sends at a time. Further ones wait."},
   {MEMBER(snapshot_chunk_bytes),
    {1, message_bytes_max},
-   "Maximum bytes of a snapshot in one message. Also limits the parts of a split or merge, which have at most 512 "
-   "KiB."},
+   "Maximum bytes of a snapshot in one message. The parts of a split or merge have four times this size, and at most 1 "
+   "MiB."},
   {MEMBER(snapshot_bytes_per_second), any, "Maximum rate of all snapshots that a node sends. 0: unlimited."},
   {MEMBER(snapshot_step_timeout), timespan, "Time without progress after which a snapshot transfer is abandoned."},
 };
@@ -402,6 +413,8 @@ objection check_other_rules(const raft_config& config) {
     {!config.advertised_host.empty() && (!is_host(config.advertised_host) || is_every_address(config.advertised_host)),
      "advertised_host", quoted(config.advertised_host),
      "must be an address or host name that other nodes can reach, without brackets and port"},
+    {config.split_bytes != 0 && config.split_bytes < 65'536, "split_bytes", std::to_string(config.split_bytes),
+     "must be at least 65536, or 0 for no automatic splits"},
     {config.port != 0 && config.port == config.client_port, "client_port", std::to_string(config.client_port),
      "must differ from port, which has the same value"},
     {config.http_port != 0 && (config.http_port == config.port || config.http_port == config.client_port), "http_port",

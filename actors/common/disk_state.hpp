@@ -19,10 +19,11 @@ enum class disk_level : std::uint8_t {
 
 struct disk_facts {
   disk_level level = disk_level::ample;
-  std::uint64_t disk_bytes = 0; ///< Size of the log's file system. 0: unknown.
-  std::uint64_t free_bytes = 0; ///< Free space of that file system.
-  std::string shortage;         ///< Sentence on the full disk. Empty unless the level is `full`.
-  bool machine_is_full = false; ///< True if the disk of a state machine is full.
+  std::uint64_t disk_bytes = 0;          ///< Size of the log's file system. 0: unknown.
+  std::uint64_t free_bytes = 0;          ///< Free space of that file system.
+  std::string shortage;                  ///< Sentence on the full disk. Empty unless the level is `full`.
+  bool machine_is_full = false;          ///< True if the disk of a state machine is full.
+  std::uint64_t room_bytes = UINT64_MAX; ///< As in `node_status`.
 };
 
 class disk_state {

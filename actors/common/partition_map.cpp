@@ -31,8 +31,8 @@ std::string_view to_string(operation_kind kind) noexcept {
 
 std::string_view to_string(operation_phase phase) noexcept {
   switch (phase) {
-    case operation_phase::fencing: return "fencing";
     case operation_phase::copying: return "copying";
+    case operation_phase::fencing: return "fencing";
     case operation_phase::committed: return "committed";
     case operation_phase::rolling_back: return "rolling_back";
     case operation_phase::done: return "done";

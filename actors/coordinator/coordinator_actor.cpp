@@ -12,6 +12,7 @@
 #include "actors/common/times.hpp"
 #include "actors/coordinator/work_watch.hpp"
 #include "actors/replicated/roster_steps.hpp"
+#include "kommander/call.hpp"
 
 namespace kommander {
 
@@ -71,6 +72,7 @@ std::optional<map_command> command_of(const change_partitions& change) {
     case map_change::cancel: return map_cancel{change.operation};
     case map_change::replicate: return map_replication{change.partition, change.replication_factor};
     case map_change::prefer: return map_prefer{change.partition, change.preferred};
+    case map_change::pause: return map_pause{};
     default: return std::nullopt;
   }
 }
@@ -110,6 +112,7 @@ public:
       parts_{std::move(parts)},
       log_{component_logger("coordinator")},
       core_{parts_.options},
+      growth_{parts_.growth},
       members_{parts_.members},
       balancer_{parts_.balancer},
       placement_{parts_.placement},
@@ -225,7 +228,8 @@ private:
     auto promise = make_response_promise<change_promise>();
     auto number = ++last_change_;
     proposed_.emplace(number, proposed{promise, control_proposal{system_partition, encode(*command)}, change.partition,
-                                       change.what != map_change::replicate && change.what != map_change::prefer,
+                                       change.what != map_change::replicate && change.what != map_change::prefer
+                                         && change.what != map_change::pause,
                                        change.wait, now() + bounded(change.timeout), std::nullopt, from});
     propose(number);
     return promise;
@@ -348,7 +352,7 @@ private:
     std::erase_if(all, [](const stalled_work& work) { return work.stalled_for < stall_min; });
     std::ranges::stable_sort(all, std::ranges::greater{}, &stalled_work::stalled_for);
     all.resize(std::min(all.size(), stalls_max));
-    return {std::move(all)};
+    return {std::move(all), growth_.blocked()};
   }
 
   std::string name_of(node_id node) const {
@@ -470,11 +474,28 @@ private:
 
   void drive() {
     send_requests(core_, "operations");
+    send_requests(growth_, "growth");
     send_requests(members_, "members");
     send_requests(balancer_, "balancing");
     send_requests(placement_, "replicas");
+    for (const auto& line : growth_.take_lines())
+      log_->info("{}", line);
+    if (auto number = growth_.take_question())
+      measure(number);
     wake();
     set_alarm();
+  }
+
+  void measure(std::uint64_t number) {
+    auto answered = [this, number](cafx::message_content* content, const caf::error&) {
+      auto judged = content != nullptr ? cafx::take<diagnosis>(*content) : std::nullopt;
+      tick_all();
+      if (auto sizes = growth_.diagnosed(number, judged ? &*judged : nullptr))
+        placement_.measured(std::move(*sizes));
+      drive();
+    };
+    detail::send_request(*this, caf::actor_cast<caf::strong_actor_ptr>(parts_.node), caf::make_message(get_diagnosis{}),
+                         answered);
   }
 
   template <class Duty>
@@ -527,11 +548,12 @@ private:
       each->tick(time);
   }
 
-  /// Moves of leaders and replicas are rare, so they have a timer of their own instead of the tick.
+  /// Measurements and moves are rare, so they have a timer of their own instead of the tick.
   void set_alarm() {
     auto due = balancer_.due();
-    if (auto other = placement_.due(); other && (!due || *other < *due))
-      due = other;
+    for (auto other : {placement_.due(), growth_.due()})
+      if (other && (!due || *other < *due))
+        due = other;
     if (!due || (alarm_at_ && *alarm_at_ <= *due))
       return;
     alarm_at_ = due;
@@ -546,11 +568,12 @@ private:
   coordinator_parts parts_;
   std::shared_ptr<spdlog::logger> log_;
   split_merge_driver core_;
+  growth_core growth_;
   roster_manager members_;
   balance_core balancer_;
   placement_core placement_;
   work_watch work_;
-  std::array<duty*, 5> duties_{&core_, &members_, &balancer_, &placement_, &work_};
+  std::array<duty*, 6> duties_{&core_, &growth_, &members_, &balancer_, &placement_, &work_};
   std::map<node_id, time_point> new_disks_; ///< Members that replace a disk, each with the time of the next question.
   std::optional<node_id> spared_;           ///< Dead voter of the last log line.
   std::map<std::uint64_t, proposed> proposed_;

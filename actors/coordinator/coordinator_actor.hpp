@@ -1,5 +1,5 @@
 /// Actor of each node that accepts changes of the partition map. On the node that leads partition 0, it also sends the
-/// requests of the duties: split_merge_driver, roster_manager, balance_core and placement_core.
+/// requests of the duties: split_merge_driver, growth_core, roster_manager, balance_core and placement_core.
 #pragma once
 
 #include <optional>
@@ -8,6 +8,7 @@
 #include "actors/coordinator/placement/balance_core.hpp"
 #include "actors/coordinator/placement/placement_core.hpp"
 #include "actors/coordinator/split_merge/driver.hpp"
+#include "actors/coordinator/split_merge/growth_core.hpp"
 #include "actors/partition/partition_actor.hpp"
 #include "actors/peers/node_caller_actor.hpp"
 #include "actors/swim/liveness_message.hpp"
@@ -24,16 +25,17 @@ struct system_leadership {
 /// Sent to itself while a duty or a caller needs the time.
 struct coordinator_tick {};
 
-/// Sent to itself for the next planned move of leaders or replicas.
+/// Sent to itself for the next measurement, or the next planned move of leaders or replicas.
 struct move_alarm {
   std::uint64_t number = 0; ///< Only the last alarm has an effect.
 };
 
-/// Requests the work without progress, for `node_status::stalled`.
+/// Requests the work without progress, for `node_status::stalled` and `node_status::blocked_resizes`.
 struct stall_question {};
 
 struct stall_list {
   std::vector<stalled_work> work;
+  std::vector<blocked_resize> resizes;
 };
 
 /// The answer to `change_partitions` comes when the operation has ended, or after the time-out. Without `wait`, it comes
@@ -49,6 +51,8 @@ struct coordinator_parts {
   placement_options placement;
   node_caller_actor caller;
   std::shared_ptr<node_counters> counters = std::make_shared<node_counters>();
+  growth_options growth = {};
+  caf::weak_actor_ptr node = {}; ///< The raft actor, for its diagnosis.
 };
 
 /// The actor ends with an exit message, and answers all callers before.

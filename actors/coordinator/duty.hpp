@@ -1,5 +1,5 @@
-/// Common part of the duties of the node that leads partition 0: `split_merge_driver`, `roster_manager`, `placement_core`
-/// and `balance_core`. Pure.
+/// Common part of the duties of the node that leads partition 0: `split_merge_driver`, `growth_core`, `roster_manager`,
+/// `placement_core` and `balance_core`. Pure.
 ///
 /// A duty has no state that must survive. Its work follows from the map and from the answers of other nodes, and each
 /// step can be repeated. So the next leader continues the work, and a node that no longer leads drops its requests.
@@ -82,6 +82,8 @@ public:
   void map(std::shared_ptr<const partition_map> applied) {
     if (!applied || (map_ && applied->version <= map_->version))
       return;
+    if (applied->paused != (map_ ? map_->paused : map_version{}))
+      paused_until_ = applied->paused ? now_ + resizing_pause : time_point{};
     map_ = std::move(applied);
     follow_map();
     pump();
@@ -128,12 +130,12 @@ protected:
   }
 
   /// True if all members are live voters, and no operation is in progress. A member in maintenance may be down.
-  /// Read-only members do not count.
+  /// Read-only members do not count. Neither do automatic operations, which may follow each other without end.
   [[nodiscard]] bool is_stable() const {
     auto is_live_voter = [this](const member_info& member) {
       return member.read_only || (member.role == member_role::voter && (member.maintenance || is_alive(member.id)));
     };
-    auto has_ended = [](const operation_info& operation) { return is_over(operation.phase); };
+    auto has_ended = [](const operation_info& operation) { return is_over(operation.phase) || operation.automatic; };
     return std::ranges::all_of(map_->roster.members, is_live_voter) && std::ranges::all_of(map_->operations, has_ended);
   }
 
@@ -141,7 +143,8 @@ protected:
   std::shared_ptr<const partition_map> map_;
   liveness_view_ptr view_;
   std::optional<raft_term> term_;
-  time_point leads_since_{}; ///< Last change of `term_`.
+  time_point leads_since_{};  ///< Last change of `term_`.
+  time_point paused_until_{}; ///< End of the last `pause_resizing`, from the time at which this node has learned of it.
   time_point now_{};
 
 private:

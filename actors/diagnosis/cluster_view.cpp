@@ -93,9 +93,10 @@ void cluster_view::add_replicas() {
   };
   for (const auto& [node, status] : facts.statuses) {
     for (const auto& replica : status.partitions)
-      add(replica.partition, {node, replica.role == raft_role::leader ? node : replica.leader.id, &replica});
+      add(replica.partition, {node, replica.role == raft_role::leader ? node : replica.leader.id, &replica,
+                              replica.state_bytes, replica.basis});
     for (const auto& replica : status.resting)
-      add(replica.partition, {node, replica.leader, nullptr});
+      add(replica.partition, {node, replica.leader, nullptr, replica.state_bytes, replica.basis});
   }
 }
 

@@ -15,6 +15,8 @@ struct replica_view {
   node_id node;
   node_id leader;                           ///< Leader that it follows, or its own node. 0: none.
   const partition_status* status = nullptr; ///< Points into the facts. Null: it rests without a problem.
+  std::uint64_t state_bytes = 0;            ///< As in `partition_status`.
+  split_basis basis = {};                   ///< As in `partition_status`.
 };
 
 struct partition_view {
@@ -28,6 +30,11 @@ struct partition_view {
   bool has_majority = true;              ///< True if most voters are alive.
 
   [[nodiscard]] const replica_view* find(node_id node) const noexcept;
+
+  /// True if a split still fills the partition. No request needs it yet, and the split is rolled back if it fails.
+  [[nodiscard]] bool is_receiving() const noexcept {
+    return info != nullptr && info->state == partition_state::receiving;
+  }
 
   /// True if the node is in one of the two lists of voters.
   [[nodiscard]] bool votes(node_id node) const noexcept;

@@ -31,6 +31,16 @@ std::string own_obstacle(const cluster_view& view) {
   return status != nullptr ? status->log_failure : "";
 }
 
+void add_size(const partition_view& partition, partition_diagnosis& to) {
+  if (const auto* leader = partition.find(partition.leader)) {
+    to.state_bytes = leader->state_bytes;
+    to.basis = leader->basis;
+    return;
+  }
+  for (const auto& replica : partition.replicas)
+    to.state_bytes = std::max(to.state_bytes, replica.state_bytes);
+}
+
 } // namespace
 
 void finding_list::add(finding_code code, node_id node, std::string text, std::string remedy) {
@@ -48,7 +58,7 @@ void finding_list::add(finding_code code, node_id node, partition_id partition, 
   auto& to = known != same.end() ? *known : same.back();
   if (constexpr std::string_view others = " Some of them have other causes.";
       known == same.end() && !to.remedy.ends_with(others))
-    to.remedy += others;
+    to.remedy += (to.remedy.ends_with('.') ? "" : ".") + std::string{others};
   if (to.partitions.back() != partition)
     to.partitions.push_back(partition);
 }
@@ -73,11 +83,16 @@ diagnosis diagnose(const cluster_facts& facts, const get_diagnosis& question) {
   result.node = view.self();
   result.obstacle = own_obstacle(view);
   find_in_members(view, found);
-  for (const auto& member : facts.map.roster.members)
-    result.members.push_back({member.id, view.health_of(member.id)});
-  for (const auto& partition : view.partitions)
+  for (const auto& member : facts.map.roster.members) {
+    const auto* status = view.status_of(member.id);
+    result.members.push_back(
+      {member.id, view.health_of(member.id), status != nullptr ? status->room_bytes : UINT64_MAX});
+  }
+  for (const auto& partition : view.partitions) {
     result.partitions.push_back({partition.id, find_in_partition(view, partition, found), partition.leader,
                                  partition.voters, obstacle_of(view, partition, view.self())});
+    add_size(partition, result.partitions.back());
+  }
   result.findings = found.take();
   if (const auto* own = view.status_of(view.self()); own != nullptr && own->superseded) // it cannot see its cluster
     std::erase_if(result.findings, [](const finding& x) { return x.code != finding_code::member_superseded; });

@@ -212,6 +212,8 @@ partition_health find_in_partition(const cluster_view& view, const partition_vie
   }
   if (!partition.leader && partition.replicas.empty() && !view.facts.asked_all)
     return partition_health::good; // its own nodes watch it
+  if (!partition.leader && partition.is_receiving())
+    return partition_health::changing; // each split begins with an election, and has a finding if it stalls
   if (!partition.leader) {
     find_missing_leader(view, partition, out);
     return partition_health::no_leader;

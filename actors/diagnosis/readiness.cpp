@@ -63,7 +63,7 @@ public:
     for (const auto& partition : view_.partitions) {
       // A departure is often the remedy for a partition in trouble, so only the groups that it changes count.
       auto is_affected = !departs_ || std::ranges::any_of(gone_, [&](node_id node) { return partition.votes(node); });
-      auto keeps = !is_affected
+      auto keeps = !is_affected || (partition.is_receiving() && !partition.leader)
                    || (keeps_majority(partition, partition.voters)
                        && (partition.former_voters.empty() || keeps_majority(partition, partition.former_voters)));
       if (!keeps)
@@ -164,7 +164,7 @@ bool is_in_transit(const partition_view& partition, node_id node) {
 
 std::string obstacle_of(const cluster_view& view, const partition_view& partition, node_id node) {
   const auto* replica = partition.find(node);
-  if (is_in_transit(partition, node))
+  if (is_in_transit(partition, node) || partition.is_receiving())
     return {};
   if (replica == nullptr)
     return "has not started on this node yet";

@@ -169,6 +169,7 @@ public:
     if (!load_pairs(*own.state, request.data))
       return {false, "the moved data are damaged"};
     own.index = request.index;
+    own.file_bytes = 0; // the file lacks these keys
     ++own.fresh;
     return {true, {}};
   }
@@ -178,6 +179,7 @@ public:
     if (request.index > own.index && request.what.routed)
       own.state->forget(key_set{request.what.range});
     own.index = std::max(own.index, request.index);
+    own.file_bytes = 0; // the file still has the keys that have moved
     ++own.fresh;
     return stored_after(request.partition, own);
   }
@@ -207,7 +209,7 @@ private:
     if (!options_.folder.empty() && own.fresh >= options_.save_every)
       if (auto stored = store(partition, own); !stored && !is_lack_of_space(stored.error()))
         throw std::runtime_error{stored.error().message};
-    return {own.stored, {}};
+    return {own.stored, {}, {}, own.file_bytes};
   }
 
   kommander::result<done> store(partition_id partition, partition_data& own) {

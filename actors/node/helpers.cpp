@@ -87,8 +87,9 @@ void helper_actors::start_coordinator() {
   coordinator_parts parts;
   parts.options = {config};
   parts.options.cluster = node_.identity->card().cluster;
-  parts.options.part_bytes = std::min<std::uint64_t>(
-    {parts.options.part_bytes, config.snapshot_chunk_bytes, (config.proposal_queue_bytes_max + 1) / 2});
+  parts.options.part_bytes =
+    std::min<std::uint64_t>({parts.options.part_bytes, 4 * config.snapshot_chunk_bytes, config.link_window_bytes,
+                             (config.proposal_queue_bytes_max + 1) / 2});
   for (const auto& first : node_.first_members) {
     auto& initial = parts.options.initial_members.emplace_back();
     initial.id = first.id;
@@ -101,6 +102,8 @@ void helper_actors::start_coordinator() {
   parts.members = {config, node_.self.id};
   parts.balancer = {config, node_.self.id};
   parts.placement = {config, node_.self.id};
+  parts.growth = {config};
+  parts.node = node_.weak();
   parts.caller = caller;
   parts.counters = node_.counters;
   coordinator = spawn_coordinator(node_.system(), std::move(parts));

@@ -105,7 +105,8 @@ private:
       .then(
         [=, this](const membership_result& answer) mutable {
           if (answer.code != status::success) {
-            promise.deliver(operation_result{answer.code, answer.reason});
+            auto refusal = node_.links->map() ? std::string{} : node_.identity->other_machine();
+            promise.deliver(operation_result{answer.code, answer.reason + (refusal.empty() ? "" : "; ") + refusal});
           } else {
             leadership_.wait_for_all(add_wait(promise), node_.now() + node_.config.join_timeout,
                                      node_.config.join_timeout);

@@ -25,6 +25,9 @@ bool may_be_equal(const endpoint& x, const endpoint& y) {
 /// in all releases.
 constexpr std::string_view old_copy = "it runs on an old copy of its disk";
 
+/// The same for the objection to a node with another state machine.
+constexpr std::string_view serves = "it serves ";
+
 /// True if a disk with the known start cannot be the one that the peer has.
 bool is_older(const node_card& peer, const known_start& known) {
   if (peer.start < known.number)
@@ -40,7 +43,19 @@ bool is_older(const node_card& peer, const known_start& known) {
 
 } // namespace
 
+std::string node_identity::objection_to_machine(const node_card& peer, const endpoint& address) {
+  std::lock_guard guard{mutex_};
+  if (peer.machine_name == own_.machine_name)
+    return {};
+  auto why = std::string{serves} + machine_text(peer.machine_name) + ", not " + machine_text(own_.machine_name)
+             + ": start all nodes of a cluster with the same state machine";
+  other_machine_ = "this node has refused the node at " + to_string(address) + ", because " + why;
+  return why;
+}
+
 std::string node_identity::objection(const node_card& peer, const endpoint& address, const partition_map* map) {
+  if (auto why = objection_to_machine(peer, address); !why.empty())
+    return why;
   if (map != nullptr && map->roster.find(peer.node) == nullptr)
     for (const auto& member : map->roster.members)
       if (is_same_node(member.id, peer.node) && member.role != member_role::leaving && member.address != address)
@@ -127,6 +142,8 @@ bool node_identity::is_member(node_id node, const partition_map* map) const {
 
 bool node_identity::refused(const std::string& why) {
   std::lock_guard guard{mutex_};
+  if (why.starts_with(serves))
+    other_machine_ = "this node was refused, because " + why;
   return why.starts_with(old_copy) && !std::exchange(is_replaced_, true);
 }
 

@@ -63,9 +63,10 @@ public:
     own_.cluster = cluster;
   }
 
-  /// Sets the version of the state machine, before the first connection.
-  void set_machine_version(std::uint32_t version) {
+  /// Sets the name and the version of the state machine, before the first connection.
+  void set_machine(std::string name, std::uint32_t version) {
     std::lock_guard guard{mutex_};
+    own_.machine_name = std::move(name);
     own_.machine_version = version;
   }
 
@@ -101,6 +102,12 @@ public:
   /// on, because it runs on an old copy, or the disk has moved to another process.
   bool refused(const std::string& why);
 
+  /// Returns the last refusal between this node and one with another state machine, for errors. Empty: there was none.
+  [[nodiscard]] std::string other_machine() const {
+    std::lock_guard guard{mutex_};
+    return other_machine_;
+  }
+
   /// True if this node has accepted a process of the peer, and a member has told of another start of its disk since.
   [[nodiscard]] bool is_superseded(node_id peer) const {
     std::lock_guard guard{mutex_};
@@ -125,6 +132,7 @@ public:
   bool may_take_from(node_id peer);
 
 private:
+  std::string objection_to_machine(const node_card& peer, const endpoint& address);
   void record();
   [[nodiscard]] const known_start* start_against(const node_card& process) const;
   void take_card(const node_card& peer);
@@ -142,6 +150,7 @@ private:
   bool is_writing_ = false;            ///< True while a write is open.
   bool is_replaced_ = false;           ///< True if a later start or the original of this disk is known.
   std::function<void(std::string value)> store_;
+  std::string other_machine_;
 };
 
 std::string encode(const known_starts& starts);

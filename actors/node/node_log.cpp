@@ -101,6 +101,48 @@ static result<bool> is_unused(wal& log, const std::string& own_id) {
   return !system->state.current_term && !system->last && !system->vote_lost && system->damage.empty();
 }
 
+result<std::optional<std::string>> read_machine_name(wal& log) {
+  auto stored = log.get_metadata(machine_name_key);
+  auto id = log.get_metadata(node_id_key);
+  if (!stored || !id)
+    return id ? stored.error() : id.error();
+  auto unused = stored->empty() ? result<bool>{true} : is_unused(log, *id);
+  if (!unused)
+    return unused.error();
+  if (*unused)
+    return std::optional<std::string>{};
+  if (stored->size() < 2 || !stored->starts_with('"') || !stored->ends_with('"'))
+    return unreadable_value("the log's name of the state machine");
+  return std::optional{stored->substr(1, stored->size() - 2)};
+}
+
+result<done> write_machine_name(wal& log, const std::string& name) {
+  auto stored = log.get_metadata(machine_name_key);
+  if (!stored)
+    return stored.error();
+  auto quoted = '"' + name + '"';
+  return *stored == quoted ? result<done>{done{}} : log.set_metadata(machine_name_key, quoted);
+}
+
+std::string machine_text(const std::string& name) {
+  return name.empty() ? "a state machine without a name" : "the state machine \"" + name + '"';
+}
+
+result<done> check_machine_name(wal& log, const std::string& name) {
+  auto stored = log.get_metadata(machine_name_key);
+  if (!stored)
+    return stored.error();
+  if (*stored == '"' + name + '"')
+    return done{}; // the usual start reads partition 0 only once
+  auto owner = read_machine_name(log);
+  if (!owner)
+    return owner.error();
+  if (!*owner)
+    return done{};
+  return invalid_argument("the log belongs to " + machine_text(**owner) + ", but this node serves " + machine_text(name)
+                          + ": start it with its former state machine, or with empty directories");
+}
+
 result<done> forget_refused_start(wal& log, node_id number, const std::string& cluster_name) {
   auto id = log.get_metadata(node_id_key);
   auto name = log.get_metadata(cluster_name_key);

@@ -39,6 +39,20 @@ inline constexpr const char* machine_version_key = "machine_version";
 
 result<std::uint32_t> read_machine_version(wal& log);
 
+/// Metadata key for `machine_handle::name`, in quotes because the name may be empty.
+inline constexpr const char* machine_name_key = "machine_name";
+
+/// Returns the name of the state machine that the log belongs to. Unset: any may take it, because it was never used. So a
+/// node that its cluster has refused can start again with the right machine.
+result<std::optional<std::string>> read_machine_name(wal& log);
+result<done> write_machine_name(wal& log, const std::string& name);
+
+/// Returns an error if the log belongs to a state machine with another name.
+result<done> check_machine_name(wal& log, const std::string& name);
+
+/// Returns 'the state machine "kv"', or the words for one without a name.
+std::string machine_text(const std::string& name);
+
 /// Opens a log, and checks its format.
 result<std::unique_ptr<wal>> open_log(const wal_factory& factory);
 

@@ -58,6 +58,7 @@ struct node_basics {
   std::shared_ptr<partition_routes> routes = std::make_shared<partition_routes>();
   std::shared_ptr<node_directory> links = std::make_shared<node_directory>();
   std::uint32_t machine_version = 1; ///< Version of this node's state machines.
+  std::string machine_name;          ///< Their name.
 };
 
 /// A node before its start, with an open and checked log and an open port. One part takes each of these fields.
@@ -81,13 +82,16 @@ inline std::size_t known_nodes(const node_parts& node) {
   return node.contacts.size() + (node.finder && node.contacts.empty() && node.first_members.empty() ? 2 : 1);
 }
 
-/// Returns the error for a state machine with another version than that of its node. Empty: the versions are equal.
-inline std::string why_other_version(partition_id id, std::uint32_t version, std::uint32_t of_node) {
-  if (version == of_node)
-    return {};
-  return "the state machine of partition " + to_string(id) + " has version " + std::to_string(version)
-         + ", but that of partition 0 has version " + std::to_string(of_node)
-         + ": let the factory give all machines of a node the same version";
+/// Returns the error for a state machine with another name or version than that of its node. Empty: they are equal.
+inline std::string why_other_machine(partition_id id, const machine_handle& machine, const node_basics& node) {
+  auto begin = "the state machine of partition " + to_string(id) + " has ";
+  if (machine.name != node.machine_name)
+    return begin + "the name \"" + machine.name + "\", but that of partition 0 has the name \"" + node.machine_name
+           + "\": let the factory give all machines of a node the same name";
+  if (machine.version != node.machine_version)
+    return begin + "version " + std::to_string(machine.version) + ", but that of partition 0 has version "
+           + std::to_string(node.machine_version) + ": let the factory give all machines of a node the same version";
+  return {};
 }
 
 /// Starts the actors of a node. They end with the returned actor, which also ends when its last handle outside the node

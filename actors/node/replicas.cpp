@@ -53,7 +53,7 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
   }
   if (!machine)
     return start_failed(id, "the factory of state machines has returned none");
-  if (auto why = why_other_version(id, machine.version, node_.machine_version); !why.empty())
+  if (auto why = why_other_machine(id, machine, node_); !why.empty())
     return start_failed(id, why);
   if (!found.damage.empty())
     shares_.lines->error("partition {}: {}. The other replicas send the missing entries", id.value(), found.damage);
@@ -87,6 +87,7 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.maintenance = *shares_.maintenance;
   parts.seed = mixed_seed(node_.seed, node_.self.id, id);
   parts.tails = shares_.tails;
+  parts.history = shares_.history;
   parts.snapshots = shares_.snapshots;
   parts.slow_commits = shares_.slow_commits;
   parts.counters = node_.counters;

@@ -19,6 +19,7 @@ struct replica_shares {
   std::shared_ptr<snapshot_gate> snapshots;
   std::shared_ptr<slow_operation_log> slow_commits;
   std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});
+  std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{});
   std::shared_ptr<awake_partitions> awake = std::make_shared<awake_partitions>();
   std::shared_ptr<node_pace> pace = std::make_shared<node_pace>();
   std::shared_ptr<crowd_log> lines = std::make_shared<crowd_log>(component_logger("partition"));

@@ -124,8 +124,16 @@ caf::result<worker_result> request_router::on_worker_request(worker_request& req
 
 caf::result<change_result> request_router::on_change(const change_partitions& change) {
   auto source = partitions_.find(change.what == map_change::merge ? change.other : change.partition);
-  auto moves = (change.what == map_change::split || change.what == map_change::merge) && !change.application_moves_data;
-  if (node_.runs() && moves && source != partitions_.end() && !source->second.divisible)
+  auto moves = node_.runs() && (change.what == map_change::split || change.what == map_change::merge);
+  auto divides = [](const auto& replica) { return replica.second.divisible; };
+  // A node without a replica of the source judges by its other state machines.
+  if (moves && change.application_moves_data
+      && (source != partitions_.end() ? divides(*source) : std::ranges::any_of(partitions_, divides)))
+    return refused_with<change_result>(
+      status::invalid_argument,
+      "application_moves_data is set, but the state machine moves its data itself, and the new owner of the keys would "
+      "lack them: leave it out");
+  if (moves && !change.application_moves_data && source != partitions_.end() && !source->second.divisible)
     return refused_with<change_result>(
       status::snapshot_required,
       "the state machine of partition " + to_string(source->first)

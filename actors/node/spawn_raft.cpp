@@ -37,7 +37,7 @@ void provide_descriptors(const raft_config& config) {
   if (config.client_port != 0)
     connections += client_port_limits{}.connections_max;
   if (config.http_port != 0)
-    connections += http_connections_max;
+    connections += http_connections_min;
   auto needed = count_open_descriptors() + log_descriptors_max + connections + application_descriptors;
   auto limit = raise_descriptor_limit(needed);
   auto log = component_logger("raft");
@@ -243,38 +243,46 @@ result<done> recover_all(wal& log, node_parts& node) {
 
 // -- all parts ----------------------------------------------------------------------------------------------------
 
-result<done> make_machines(const state_machine_factory& factory, node_parts& node) {
-  if (!factory)
+/// Makes the state machine of a partition. That of partition 0 is the first, and gives the node its name and version.
+result<done> make_machine(node_parts& node, partition_id id) {
+  if (!node.factory)
     return invalid_argument("the factory of state machines is empty");
+  machine_handle made;
   try {
-    for (const auto& [id, found] : node.recovered) {
-      auto made = factory(id);
-      if (!made)
-        return invalid_argument("there is no state machine for partition " + to_string(id));
-      node.machines.emplace(id, std::move(made));
-    }
+    made = node.factory(id);
   } catch (const std::exception& e) {
     return invalid_argument(std::string{"the factory of state machines has failed: "} + e.what());
   }
-  node.factory = factory;
+  if (!made)
+    return invalid_argument("there is no state machine for partition " + to_string(id));
+  if (id == system_partition) {
+    node.machine_name = made.name;
+    node.machine_version = made.version;
+  }
+  if (node.machine_version == 0)
+    return invalid_argument("the version of the state machine is 0, but must be at least 1");
+  if (node.machine_name.size() > machine_name_bytes_max)
+    return invalid_argument("the name of the state machine has " + std::to_string(node.machine_name.size())
+                            + " bytes, but may have at most " + std::to_string(machine_name_bytes_max));
+  if (auto why = why_other_machine(id, made, node); !why.empty())
+    return invalid_argument(std::move(why));
+  node.machines.emplace(id, std::move(made));
   return done{};
 }
 
-/// The state machine of partition 0 gives the node its version.
-result<done> check_machine_version(node_parts& node) {
-  node.machine_version = node.machines.at(system_partition).version;
-  if (node.machine_version == 0)
-    return invalid_argument("the version of the state machine is 0, but must be at least 1");
-  for (const auto& [id, machine] : node.machines)
-    if (auto why = why_other_version(id, machine.version, node.machine_version); !why.empty())
-      return invalid_argument(std::move(why));
+/// Makes the remaining state machines, and checks their version against the log.
+result<done> make_machines(node_parts& node) {
+  for (const auto& [id, found] : node.recovered)
+    if (id != system_partition)
+      if (auto made = make_machine(node, id); !made)
+        return made;
   auto used = read_machine_version(*node.log);
   if (!used)
     return used.error();
   node.used_machine_version = *used;
   if (auto why = why_machine_too_old(node.machine_version, *used); !why.empty())
     return invalid_argument("this node " + why);
-  node.identity->set_machine_version(node.machine_version);
+  node.identity->set_machine(node.machine_name, node.machine_version);
   return done{};
 }
 
@@ -339,6 +347,10 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   node.log = reopening;
   node.gauge = std::make_shared<disk_gauge>(reopening, node.disk, node.config.disk_reserve_bytes);
   node.gauge->measure();
+  if (auto made = make_machine(node, system_partition); !made)
+    return made;
+  if (auto same = check_machine_name(*node.log, node.machine_name); !same) // before the first change of the log
+    return same;
   if (auto forgotten = forget_refused_start(*node.log, node.self.id, node.config.cluster_id); !forgotten)
     return forgotten;
   if (auto owned = check_cluster_name(*node.log, node.config); !owned)
@@ -347,6 +359,8 @@ result<done> prepare_log(node_parts& node, const raft_parts& parts, const std::v
   if (!self)
     return self.error();
   node.self.id = *self;
+  if (auto named = write_machine_name(*node.log, node.machine_name); !named)
+    return named;
   auto cluster = read_cluster(*node.log);
   if (!cluster)
     return cluster.error();
@@ -390,9 +404,12 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
   set_log_level(config.log_level);
   if (!parts.transport)
     return invalid_argument("raft_parts.transport is empty: give it a transport, for example middleman_transport()");
+  if (auto valid = check_http_routes(config, parts.http_routes); !valid)
+    return valid.error();
   provide_descriptors(config);
   node_parts node;
   node.config = config;
+  node.factory = machines;
   node.net = std::move(parts.transport);
   for (const auto& member : parts.bootstrap.members)
     if (!member.name.empty())
@@ -415,10 +432,8 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
   std::erase_if(node.contacts, [&](const node_info& peer) { return peer.id == node.self.id; });
   if (auto good = prepare_log(node, parts, *nodes); !good)
     return good.error();
-  if (auto made = make_machines(machines, node); !made)
+  if (auto made = make_machines(node); !made)
     return made.error();
-  if (auto fits = check_machine_version(node); !fits)
-    return fits.error();
   if (auto started = start_network(system, node); !started)
     return started.error();
   return node;
@@ -442,6 +457,7 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
                               state_machine_factory machines) {
   if (auto allowed = cafx::may_block("spawn_raft"); !allowed)
     return allowed.error();
+  auto routes = parts.http_routes;
   auto prepared = prepare(system, config, std::move(parts), machines);
   if (!prepared && is_lack_of_space(prepared.error()))
     return failure{status::disk_full, prepared.error().message + ". Free space on this disk, and start the node again"};
@@ -469,7 +485,7 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
     log->info("clients reach node {} at {}", config.effective_node_name(), to_string(*offered));
   }
   if (config.http_port != 0) {
-    auto opened = open_http_port(system, node, config);
+    auto opened = open_http_port(system, node, config, std::move(routes));
     if (!opened)
       return stop_after(opened.error());
     log->info("node {} has its web page, metrics and probes at port {}", config.effective_node_name(), opened->port);
@@ -501,7 +517,10 @@ result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, mac
   if (!config.initial_members.empty() && !config.join.empty())
     return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
-  parts.wal = wal_by_name("auto", config.data_dir);
+  auto folder = log_folder_of(config.data_dir);
+  if (!folder)
+    return folder.error();
+  parts.wal = wal_by_name("auto", *folder);
   parts.transport = middleman_transport();
   parts.listeners = std::move(listeners);
   parts.bootstrap.join = !config.join.empty();

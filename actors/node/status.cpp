@@ -178,6 +178,7 @@ void status_collector::add_stalled_work(node_status found, status_handler next) 
     .then(
       [=](stall_list& answer) {
         result->stalled = std::move(answer.work);
+        result->blocked_resizes = std::move(answer.resizes);
         next(std::move(*result));
       },
       [=](const caf::error&) { next(std::move(*result)); });
@@ -219,6 +220,7 @@ node_status status_collector::own_status() {
   result.maintenance = std::ranges::binary_search(*from_.shares.maintenance, node_.self.id);
   result.version = KOMMANDER_VERSION;
   result.machine_version = node_.machine_version;
+  result.machine_name = node_.machine_name;
   if (auto map = node_.links->map())
     result.cluster_machine_version = map->machine_version;
   result.descriptors = count_open_descriptors();
@@ -243,6 +245,7 @@ node_status status_collector::own_status() {
   auto disk = node_.disk->facts();
   result.disk_bytes = disk.disk_bytes;
   result.disk_free_bytes = disk.free_bytes;
+  result.room_bytes = disk.room_bytes;
   result.disk_full = disk.level == disk_level::full;
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();

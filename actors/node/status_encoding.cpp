@@ -29,6 +29,18 @@ void fields(Codec& codec, partition_load& load) {
 }
 
 template <class Codec>
+void fields(Codec& codec, split_basis& basis) {
+  codec(basis.current);
+  if (basis.current)
+    codec(basis.middle.key_hash, basis.middle.bytes_below, basis.divisible);
+}
+
+template <class Codec>
+void fields(Codec& codec, blocked_resize& resize) {
+  codec(resize.partition, resize.text, resize.remedy);
+}
+
+template <class Codec>
 void fields(Codec& codec, partition_status& partition) {
   codec(partition.partition, partition.term, partition.leader.id, partition.first, partition.kept, partition.holds,
         partition.last, partition.commit, partition.applied, partition.waiting_proposals, partition.pending_tickets,
@@ -43,7 +55,7 @@ void fields(Codec& codec, partition_status& partition) {
   time_span(codec, partition.stalled_for);
   codec.list(partition.voters);
   codec.list(partition.former_voters);
-  codec(partition.log_bytes, partition.state_bytes, partition.machine_version);
+  codec(partition.log_bytes, partition.state_bytes, partition.machine_version, partition.basis);
 }
 
 template <class Codec>
@@ -60,7 +72,8 @@ void fields(Codec& codec, stalled_work& work) {
 
 template <class Codec>
 void fields(Codec& codec, resting_replica& replica) {
-  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes, replica.machine_version);
+  codec(replica.partition, replica.leader, replica.log_bytes, replica.state_bytes, replica.machine_version,
+        replica.basis);
 }
 
 template <class Codec>
@@ -86,13 +99,15 @@ void fields(Codec& codec, node_status& node) {
   codec.list(node.refusals);
   codec.flags(node.superseded);
   codec.list(node.resting);
-  codec(node.machine_version, node.cluster_machine_version);
+  codec(node.machine_version, node.cluster_machine_version, node.machine_name);
   codec(node.version, node.descriptors, node.descriptors_max);
   signed_number(codec, node.certificate_seconds);
   signed_number(codec, node.certificate_seconds_left);
   codec.list(node.stalled);
   codec.list(node.worker_problems);
   codec(node.disk_bytes, node.disk_free_bytes, node.disk_full, node.disk_shortage, node.log_failure);
+  codec(node.room_bytes);
+  codec.list(node.blocked_resizes);
 }
 
 bytes encode(const node_status& what) {

@@ -84,6 +84,8 @@ std::string whereabouts::awaited_text() const {
   std::string nodes;
   for (const auto& peer : node_.contacts)
     nodes += (nodes.empty() ? "" : ", ") + node_.links->name_of(peer.id);
+  if (auto refusal = node_.identity->other_machine(); !refusal.empty())
+    nodes += "; " + refusal;
   return (!node_.founding.empty() ? "; a new cluster begins when all other first members run: "
                                   : "; this node asks to join through ")
          + nodes;

@@ -55,11 +55,12 @@ result<folded_partition> fold(const std::string& folder, const partition_info& b
   }
   auto take = [&](entry&& next) -> result<done> {
     auto command = !birth.id && next.kind == entry_kind::control ? decode_map_command(next.payload) : std::nullopt;
-    found.begins_operation = found.begins_operation || (command && std::holds_alternative<map_begin>(*command));
+    operation_id begun{command && std::holds_alternative<map_begin>(*command) ? next.index.value() : 0};
     if (milliseconds != 0 && next.time.milliseconds() > milliseconds)
       return take_again("entry " + to_string(next.index) + " of partition " + to_string(birth.id)
                         + " is later than the backup");
     found.end.commit(std::move(next));
+    found.begins_operation = found.begins_operation || found.end.map().map().find(begun) != nullptr; // unless refused
     return done{};
   };
   auto path = log_file_of(folder, birth.id);
@@ -142,8 +143,9 @@ result<json> describe(const std::string& folder, const backup_report& report) {
       return described.error();
   }
   return json{
-    {"format", folder_format},       {"time_ms", report.milliseconds}, {"cluster", cluster_text(report.map.cluster)},
-    {"members", std::move(members)}, {"partitions", partitions},       {"files", std::move(files)}};
+    {"format", folder_format},        {"time_ms", report.milliseconds}, {"cluster", cluster_text(report.map.cluster)},
+    {"machine", report.machine_name}, {"members", std::move(members)},  {"partitions", partitions},
+    {"files", std::move(files)}};
 }
 
 result<done> synced(const std::string& path) {
@@ -176,6 +178,7 @@ result<done> write_manifest(const std::string& folder, const json& content) {
 struct manifest {
   std::uint64_t milliseconds = 0;
   std::map<std::string, file_digest> files; ///< By path.
+  std::string machine_name;
 };
 
 /// True for the names of a backup's files. Others could lead out of the folder.
@@ -188,9 +191,9 @@ bool is_file_name(const std::string& name) {
 
 /// Unset: a field is missing, or has a wrong type or value.
 std::optional<manifest> manifest_of(const std::string& folder, json& content) {
-  if (!content["time_ms"].is_number_unsigned() || !content["files"].is_array())
+  if (!content["time_ms"].is_number_unsigned() || !content["files"].is_array() || !content["machine"].is_string())
     return std::nullopt;
-  manifest found{content["time_ms"].get<std::uint64_t>(), {}};
+  manifest found{content["time_ms"].get<std::uint64_t>(), {}, content["machine"].get<std::string>()};
   if (found.milliseconds > hlc_timestamp{UINT64_MAX, 0}.milliseconds())
     return std::nullopt;
   for (auto& each : content["files"]) {
@@ -273,11 +276,13 @@ result<backup_content> read_backup(const std::string& folder, std::uint64_t mill
   return content;
 }
 
-result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds) {
+result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds,
+                                  const std::string& machine_name) {
   return without_exceptions(folder, [&]() -> result<backup_report> {
     auto content = read_backup(folder, milliseconds);
     if (!content)
       return content.error();
+    content->report.machine_name = machine_name;
     auto described = describe(folder, content->report);
     if (!described)
       return described.error();
@@ -308,6 +313,7 @@ result<backup_content> read_sealed_backup(const std::string& folder) {
   auto content = read_backup(folder, listed->milliseconds);
   if (!content)
     return content;
+  content->report.machine_name = listed->machine_name;
   for (const auto& each : content->report.partitions)
     for (const auto& path : {state_file_of(folder, each.partition), log_file_of(folder, each.partition)})
       if (std::filesystem::exists(path) && !listed->files.contains(path))

@@ -21,10 +21,10 @@ constexpr std::size_t copied_bytes_max = std::size_t{4} << 20;
 
 /// Values of the node besides its id. A log cannot list its values.
 result<std::vector<std::string>> value_keys(wal& log) {
-  std::vector<std::string> keys{format_key,         "cluster_id",   cluster_key,      former_clusters_key,
-                                first_members_key,  starts_key,     known_starts_key, hosted_record::name,
-                                left_cluster_key,   recoveries_key, node_name_key,    read_only_key,
-                                machine_version_key};
+  std::vector<std::string> keys{format_key,          "cluster_id",    cluster_key,      former_clusters_key,
+                                first_members_key,   starts_key,      known_starts_key, hosted_record::name,
+                                left_cluster_key,    recoveries_key,  node_name_key,    read_only_key,
+                                machine_version_key, machine_name_key};
   auto recoveries = log.get_metadata(recoveries_key);
   if (!recoveries)
     return recoveries.error();

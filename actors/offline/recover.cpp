@@ -170,6 +170,10 @@ result<stopped_node> read_node(const wal_factory& factory) {
 result<recovery_report> describe(stopped_node& node) {
   recovery_report report;
   report.cluster_id = node.cluster_id;
+  auto machine = read_machine_name(*node.log);
+  if (!machine)
+    return machine.error();
+  report.machine_name = *machine;
   report.members = node.members;
   report.node = without_disk(node.self);
   report.cluster = node.cluster != 0 ? cluster_text(node.cluster) : std::string{};

@@ -204,6 +204,8 @@ result<backup_report> restore_all(const wal_factory& factory, const restore_requ
   }
   if (auto written = write_identity(**log, *self, founding.cluster, content->map.map()); !written)
     return written.error();
+  if (auto named = write_machine_name(**log, report.machine_name); !named)
+    return named.error();
   if (auto finished = (*log)->set_metadata(node_id_key, to_string(*self)); !finished)
     return finished.error();
   report.map = without_disks(content->map.map());

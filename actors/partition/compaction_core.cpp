@@ -74,13 +74,37 @@ std::optional<compaction_core::step> compaction_core::next() {
   if (result.keep)
     kept_ = result.keep->index;
   if (step_entries_ == 0 && (exceeds(entries_, bytes_) || (held_back_ && is_worth_resuming())))
-    step_entries_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
+    begin_pass();
   if (step_entries_ > 0 && target() > boundary_)
     result.up_to = distance(boundary_, target()) > step_entries_ ? boundary_ + step_entries_ : target();
   if (!result.keep && !result.up_to && !result.repeats)
     return std::nullopt;
   busy_ = true;
   return result;
+}
+
+void compaction_core::begin_pass() noexcept {
+  step_entries_ = std::max<std::uint64_t>(options_.max_entries_per_compaction, 1);
+  history_ = options_.history_bytes_max > 0 ? std::optional{before_history()} : std::nullopt;
+  if (history_ && *history_ <= boundary_)
+    end_pass();
+}
+
+log_index compaction_core::before_history() const noexcept {
+  auto low = boundary_;
+  for (auto high = handled_; low < high;)
+    if (auto middle = low + distance(low, high) / 2; sizes_.after(middle) <= options_.history_bytes_max)
+      high = middle;
+    else
+      low = middle + 1;
+  return low;
+}
+
+void compaction_core::keep_history(std::uint64_t bytes) noexcept {
+  if (std::exchange(options_.history_bytes_max, bytes) == 0 || bytes > 0)
+    return;
+  history_.reset();
+  held_back_ = boundary_ < kept_;
 }
 
 void compaction_core::ended(log_index boundary) {
@@ -112,7 +136,7 @@ void compaction_core::look(time_point now) {
 compaction_limit compaction_core::limit() const noexcept {
   if (has_failed_)
     return compaction_limit::failed_write;
-  if (!is_due() || target() > boundary_)
+  if (!is_due() || target() > boundary_ || (history_ && *history_ <= boundary_))
     return compaction_limit::none;
   if (kept_ > boundary_) {
     auto holds_next = [this](const auto& each) { return each.second <= boundary_ + 1; };
@@ -127,7 +151,7 @@ compaction_limit compaction_core::limit() const noexcept {
 /// A write for each small advance of a follower or a hold would cost too much.
 bool compaction_core::is_worth_resuming() const noexcept {
   auto up_to = std::max(target(), boundary_);
-  return up_to >= kept_
+  return up_to >= removable()
          || exceeds(distance(boundary_, up_to), log_bytes() - std::min(log_bytes(), sizes_.after(up_to)));
 }
 
@@ -140,7 +164,7 @@ std::optional<log_index> compaction_core::machine_floor() const noexcept {
 
 /// Returns the last index that may be removed. It is never above the kept state.
 log_index compaction_core::target() const noexcept {
-  auto result = std::min(kept_, tail_.value_or(kept_));
+  auto result = std::min(removable(), tail_.value_or(kept_));
   for (const auto& [owner, index] : holds_)
     result = std::min(result, index ? index - 1 : index);
   return result;

@@ -3,7 +3,8 @@
 /// A restart delivers the entries after the kept state. An entry can therefore go only when these conditions hold:
 ///  - the state machine holds it durably. The durable index that it reports counts, or without one the checkpoint;
 ///  - the kept state covers it, and is already written (`state_snapshot`);
-///  - no actor retains it (`hold`), and no follower needs it (log_tail.hpp).
+///  - no actor retains it (`hold`), and no follower needs it (log_tail.hpp);
+///  - it is older than the history for feeds (log_history.hpp).
 /// Without a durable index and without a checkpoint, nothing is removed, unless the log has no entries for the state
 /// machine.
 ///
@@ -110,6 +111,9 @@ public:
     tail_ = index;
   }
 
+  /// Each further pass keeps this many bytes of the newest entries. 0 gives up the present history at once.
+  void keep_history(std::uint64_t bytes) noexcept;
+
   /// True if a pass runs, is due, or has left entries for a hold or a follower.
   [[nodiscard]] bool is_due() const noexcept {
     return step_entries_ > 0 || held_back_ || exceeds(entries_, bytes_);
@@ -158,6 +162,14 @@ public:
 private:
   [[nodiscard]] std::optional<log_index> machine_floor() const noexcept;
   [[nodiscard]] log_index target() const noexcept;
+  [[nodiscard]] log_index before_history() const noexcept;
+  void begin_pass() noexcept;
+
+  /// Returns the last entry that only a hold or a follower can keep.
+  [[nodiscard]] log_index removable() const noexcept {
+    return std::min(kept_, history_.value_or(kept_));
+  }
+
   [[nodiscard]] bool is_worth_resuming() const noexcept;
   [[nodiscard]] bool exceeds(std::uint64_t entries, std::uint64_t bytes) const noexcept {
     auto bytes_max = hurries_ ? std::min(options_.compact_every_bytes, hurried_bytes) : options_.compact_every_bytes;
@@ -168,7 +180,7 @@ private:
   void end_pass() noexcept {
     step_entries_ = 0;
     entries_ = bytes_ = 0;
-    held_back_ = target() < kept_;
+    held_back_ = target() < removable();
   }
 
   static constexpr std::uint64_t hurried_bytes = std::uint64_t{1} << 20;
@@ -184,12 +196,14 @@ private:
   std::uint64_t capture_entries_ = 0, capture_bytes_ = 0; ///< Since the last capture.
   std::uint64_t step_entries_ = 0;                        ///< Maximum entries per step of this pass; 0: no pass runs.
   bool busy_ = false;
-  bool held_back_ = false; ///< True if the last pass has ended below the kept state.
+  bool held_back_ = false; ///< True if the last pass has left removable entries.
   bool hurries_ = false;
   bool has_failed_ = false;                 ///< True from a failed write until a successful one.
   std::optional<time_point> repeat_at_;     ///< End of the pause after a failed write.
   std::optional<state_snapshot> unwritten_; ///< Kept state that may not be on the disk.
   std::optional<log_index> tail_;
+  std::optional<log_index>
+    history_; ///< Last entry before the history. A pass fixes it, or it would never end under load.
   log_sizes sizes_;
   stall_timer stall_;
 };

@@ -43,7 +43,10 @@ void feed_service::handle(const finish_feeds&, responder<operation_result> to) {
   if (auto stopped = replica_.refuse_stopped())
     return to(std::move(*stopped));
   finished_ = std::move(to);
-  finish_by_ = replica_.now() + finish_time;
+  removed_at_ = replica_.now();
+  compactor_.choose_history();
+  if (compactor_.keeps_history())
+    needed_at_ = removed_at_;
   open_.remove_if([this](open_read& open) { return advance(open); });
   if (finish_at() <= replica_.now())
     std::exchange(finished_, {})({status::success, {}});
@@ -70,7 +73,10 @@ void feed_service::renew_hold() {
 }
 
 time_point feed_service::finish_at() const {
-  return open_.empty() ? std::min(needed_until_, finish_by_) : finish_by_;
+  auto factor = compactor_.keeps_history() ? history_factor : 1;
+  auto latest = removed_at_ + factor * finish_time;
+  return open_.empty() ? std::min<time_point>(needed_at_ ? *needed_at_ + factor * return_time : removed_at_, latest)
+                       : latest;
 }
 
 /// False if all open reads wait for the log.
@@ -98,7 +104,7 @@ bool feed_service::advance(open_read& open, std::optional<applied_page> page) {
 
 void feed_service::answer(const open_read& open, applied_page page) {
   if (page.code == status::success && (!finished_ || page.next != std::vector{open.reader.asked().from}))
-    needed_until_ = replica_.now() + return_time;
+    needed_at_ = replica_.now();
   page.leader = replica_.known_leader();
   open.to(std::move(page));
 }

@@ -21,6 +21,9 @@ public:
   /// Time after its last page in which a feed may return to a merged partition, and the time for all of them.
   static constexpr std::chrono::seconds return_time{5}, finish_time{60};
 
+  /// With history, both times are longer by this factor, and the first one also begins with the merge.
+  static constexpr int history_factor = 12;
+
   /// The log keeps the entries for a feed until one or two of these times after its last read.
   static constexpr std::chrono::seconds hold_time{5};
 
@@ -38,6 +41,11 @@ public:
 
   /// Continues the reads, if the replica has handled further entries.
   void serve();
+
+  /// True if a feed reads here, or has done so within the time of a hold.
+  [[nodiscard]] bool has_readers() const noexcept {
+    return held_ || !open_.empty();
+  }
 
   /// True if the entries were read for feeds.
   bool take_read(const wal_read_done& found);
@@ -74,9 +82,9 @@ private:
   std::list<open_read> open_;            ///< In the order in which they get a read of the log.
   log_index served_;                     ///< Last handled entry at the last `serve`.
   operation_id fenced_by_;               ///< Fence at that time. 0: none.
-  time_point needed_until_{};            ///< End of the `return_time`.
+  std::optional<time_point> needed_at_;  ///< Beginning of the `return_time`. Unset: no feed has needed the log.
   responder<operation_result> finished_; ///< Empty unless a merge has removed the partition.
-  time_point finish_by_{};
+  time_point removed_at_{};
   log_index held_;      ///< First entry that the log keeps for feeds. 0: none.
   log_index held_next_; ///< The same for the reads since the last renewal.
   time_point renew_at_{};

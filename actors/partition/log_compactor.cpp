@@ -52,6 +52,7 @@ void log_compactor::choose_tail() {
   const auto& needs = watch_.needs(core, exports_, grace_, replica_.now(), replica_.links.map().get());
   auto chosen = tail_.choose(needs, plan.sizes(), plan.kept(), is_low);
   plan.hurry(is_low);
+  choose_history();
   plan.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);
   if (core.is_leader())
     watch_.note_unneeded(chosen ? chosen->after : core.commit_index());
@@ -67,6 +68,11 @@ void log_compactor::choose_tail() {
     watch_.note_problem(need.receiver, "its last snapshot was abandoned, because " + why);
     replica_.step(snapshot_unavailable_input{need.receiver, session});
   }
+}
+
+void log_compactor::choose_history() {
+  history_bytes_ = history_.choose(plan.log_bytes(), !replica_.id || disk_.is_low()); // partition 0 owns no keys
+  plan.keep_history(history_bytes_);
 }
 
 void log_compactor::install(replicated_state state) {
@@ -99,7 +105,7 @@ void log_compactor::describe(partition_status& result) {
 // -- holds --------------------------------------------------------------------------------------------------------
 
 bool log_compactor::may_hold_for_feed(log_index next) const {
-  constexpr std::uint64_t feed_lag_bytes_max = std::uint64_t{64} << 20;
+  auto feed_lag_bytes_max = std::uint64_t{keeps_history() ? 256u : 64u} << 20;
   return next >= replica_.core().log().first() && plan.sizes().after(next - 1) <= feed_lag_bytes_max && !disk_.is_low();
 }
 

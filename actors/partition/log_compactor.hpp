@@ -5,6 +5,7 @@
 
 #include "actors/partition/compaction_core.hpp"
 #include "actors/partition/durable_vote_and_log.hpp"
+#include "actors/partition/log_history.hpp"
 #include "actors/partition/machine_driver.hpp"
 #include "actors/partition/replica_watch.hpp"
 
@@ -22,6 +23,7 @@ public:
       exports_{exports},
       disk_{*parts.disk},
       tail_{parts, parts.tails},
+      history_{parts, parts.history},
       grace_{parts.log_tail_grace} {}
 
   void handle(const retain& request, const responder<operation_result>& to);
@@ -50,6 +52,14 @@ public:
   /// Decides which entries stay for followers. A transfer ends if the entries after its snapshot cannot stay.
   void choose_tail();
 
+  /// Decides how many recent entries stay for feeds that return.
+  void choose_history();
+
+  /// True if the log keeps such entries now.
+  [[nodiscard]] bool keeps_history() const noexcept {
+    return history_bytes_ > 0;
+  }
+
   /// Gives the share in the node's limit for tails back.
   void drop_tail() {
     tail_.choose({}, plan.sizes(), {}, false);
@@ -75,6 +85,8 @@ private:
   const snapshot_export& exports_;
   const disk_state& disk_;
   log_tail tail_;
+  log_history history_;
+  std::uint64_t history_bytes_ = 0;     ///< Last choice of `history_`.
   duration grace_;                      ///< Silence of a follower after which it keeps no entries.
   std::optional<state_snapshot> state_; ///< State that the present step keeps.
   std::map<caf::actor_addr, hold_id> hold_owners_;

@@ -107,8 +107,8 @@ void machine_driver::on_applied(const applied& reply) {
   if (!replica_.works())
     return;
   apply_times_.note(since_delivery());
-  if (reply.state_bytes != 0)
-    state_bytes = reply.state_bytes;
+  if (reply.state_bytes != 0 || delivery.sent_step()) // after a step, the former size describes other keys
+    take_size(reply);
   report_refusals(reply);
   delivery.answered(reply.results);
   owner_.on_applied(reply);

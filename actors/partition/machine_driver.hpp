@@ -97,6 +97,13 @@ public:
   void on_applied(const applied& reply);
   void on_apply_error(const caf::error& reason);
 
+  /// Replaces the size by that of an answer, also by "not reported".
+  template <class Answer>
+  void take_size(const Answer& reply) noexcept {
+    state_bytes = reply.state_bytes;
+    middle = reply.middle;
+  }
+
   /// Returns the time since the last message with entries.
   [[nodiscard]] duration since_delivery() const {
     return replica_.now() - delivered_at_;
@@ -120,6 +127,11 @@ public:
 
   /// Returns the version for a `machine_query`. Unset: not known for a moment.
   [[nodiscard]] std::optional<std::uint32_t> version_for_query() const;
+
+  /// Returns the keys that the partition serves, and of which the state machine has the data. Unset: none.
+  [[nodiscard]] std::optional<served_keys> readable() const noexcept {
+    return state().readable(replica_.id, delivery.handled());
+  }
 
   /// Reports a new map of partition 0 to the node.
   void publish_map();
@@ -203,10 +215,12 @@ public:
 
   const machine_handle& handles;
   delivery_core delivery;
-  std::uint64_t state_bytes = 0;      ///< Last report of the state machine.
+  std::uint64_t state_bytes = 0;      ///< Last report of the state machine. 0: none since its last step or snapshot.
+  state_middle middle;                ///< Belongs to `state_bytes`.
   bool is_distrusted = false;         ///< True from the request of a reseed until an import. No peer gets this state.
   std::uint32_t imported_version = 0; ///< Version of a snapshot while the state machine has its last part. 0: none.
   log_index results_kept;             ///< Index of the kept state on the disk. 0: no news.
+  bool exports_under_writes = false;  ///< As in `durable_state`.
 
 private:
   void send_question(const caf::strong_actor_ptr& machine, caf::message question, cafx::answer_handler answered);

@@ -70,7 +70,8 @@ private:
       return replica_.fail("the state machine has data of cluster " + cluster_text(reply.cluster) + " for "
                            + replica_.name() + ", but this node belongs to cluster " + cluster_text(cluster_)
                            + "; start it with the data of this cluster, or with an empty directory");
-    machine_.state_bytes = reply.state_bytes;
+    machine_.take_size(reply);
+    machine_.exports_under_writes = reply.exports_under_writes;
     if (!reply.directory.empty())
       disk_.watch(reply.directory);
     auto durable = reply.index;

@@ -10,6 +10,23 @@ applied_page lost_page(const std::string& why) {
   return {status::snapshot_required, {}, why + "; follow from now on, and read the state again with a query"};
 }
 
+/// `first`: first entry at which the cursor could continue.
+applied_page lost_page(const std::string& why, log_cursor cursor, log_index first) {
+  auto page = lost_page(why);
+  cursor.next = first;
+  page.next = {cursor};
+  return page;
+}
+
+operation_id era_at(log_index index, const feed_view& view) {
+  const auto& moves = view.delivery.state().moves();
+  const auto* later = moves.from(index);
+  if (later == nullptr)
+    return moves.last() ? moves.from(moves.last())->what.operation : operation_id{};
+  auto is_birth = later->what.target == view.id && !later->what.all;
+  return operation_id{later->what.operation.value() - (is_birth ? 0 : 1)};
+}
+
 std::string entry_name(log_index index, partition_id partition) {
   return "entry " + to_string(index) + " of partition " + to_string(partition);
 }
@@ -69,7 +86,8 @@ std::optional<applied_page> page_reader::look(const feed_view& view) {
   auto first = std::max({view.first, view.delivery.record().forgotten() + 1, state.moves().forgotten() + 1});
   if (at_.next < first)
     return lost_page(entry_name(at_.next, view.id) + " is compacted away, and a feed can begin at " + to_string(first)
-                     + ". Keep entries with `retain`");
+                       + ". Keep entries with history_bytes_max or `retain`",
+                     at_, std::min(first, state.last_change() + 1));
   return at_.next >= asked_.until ? std::optional{progress()} : std::nullopt;
 }
 
@@ -81,7 +99,10 @@ std::optional<applied_page> page_reader::start(const feed_view& view) {
     return std::nullopt;
   if (next <= state.moves().forgotten())
     return lost_page("the keys of " + entry_name(next, view.id) + " are no longer known");
+  if (at_.stage == cursor_stage::seeking && !state.owner().served() && !state.owner().fence())
+    return std::nullopt; // the keys of a split have not arrived, so their era is unknown
   auto found = at_;
+  found.era = era_at(next, view);
   found.stage = cursor_stage::reading;
   found.next = next;
   found.routed = state.owner().is_routed();
@@ -109,7 +130,9 @@ std::optional<applied_page> page_reader::arrive(const feed_view& view) {
     return std::nullopt;
   if (at_.next != after_all && (!move->source_end || at_.next <= move->source_end))
     return lost_page("the merge into partition " + to_string(view.id) + " has deleted the log of partition "
-                     + to_string(at_.source) + " before the feed has read it from entry " + to_string(at_.next));
+                       + to_string(at_.source) + " before the feed has read it from entry " + to_string(at_.next),
+                     at_, move->source_end ? move->source_end + 1 : at_.next + 1);
+  at_.era = at_.operation;
   at_.stage = cursor_stage::reading;
   at_.next = move->index + 1;
   at_.operation = {};
@@ -197,7 +220,8 @@ applied_page page_after_removal(const log_cursor& cursor, const partition_map& m
   if (found != map.operations.end() && found->kind == operation_kind::remove)
     return {status::unknown_partition, {}, name + " was removed with its log"};
   if (found == map.operations.end() || cursor.stage != cursor_stage::reading)
-    return lost_page(name + " was removed or merged, which has deleted its log before the feed has read it");
+    return lost_page(name + " was removed or merged, which has deleted its log before the feed has read it", cursor,
+                     after_all - 1);
   auto moved = cursor;
   moved.stage = cursor_stage::arriving;
   moved.partition = found->target;

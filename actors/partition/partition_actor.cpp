@@ -57,7 +57,7 @@ public:
       [this](const batch_tick&) { on_batch_tick(); },
       [this](const partition_tick&) { on_tick(); },
       [this](const peer_suspected& x) { on_input(peer_suspected_input{x.peer}); },
-      [this](const disk_worsened&) { proposals_.on_disk_worsened(); },
+      [this](const disk_worsened&) { on_disk_worsened(); },
       [this](const machine_version_rose&) { proposals_.raise_version(); },
       [this](const maintenance_changed& x) { on_input(maintenance_input{*x.nodes}); },
       [this](const ticket_alarm&) { on_ticket_alarm(); },
@@ -179,6 +179,12 @@ private:
     on_input(entries_read_input{found.peer, std::move(found.entries)});
   }
 
+  void on_disk_worsened() {
+    proposals_.on_disk_worsened();
+    compactor_.choose_history(); // a quiesced partition gets no ticks
+    compactor_.compact();
+  }
+
   void on_batch_tick() {
     replica_.batcher.turn_came();
     deliveries_.timer_came(core_.commit_index());
@@ -207,7 +213,7 @@ private:
     reseed_.tick();
     if (is_idle)
       release_memory();
-    if (core_.has_output() || core_.is_quiesced() || committed_.may_push())
+    if (core_.has_output() || core_.is_quiesced() || committed_.may_push() || moves_.has_held())
       flush(false); // entries wait at most one tick, even if the disk stalls
     try_quiesce();
   }
@@ -255,14 +261,15 @@ private:
       machine_.note_reply(reply);
     }
     replies_.answer(out.replies);
+    moves_.note_committed(out.apply);
     committed_.add(std::move(out.apply));
     copies_.serve_log();
     if (!committed_.empty()) {
       committed_.push();
       after_delivery();
     }
-    if (!core_.configurations().skipped().empty())
-      after_delivery(); // the decision to skip an entry may be committed now
+    if (!core_.configurations().skipped().empty() || moves_.has_held())
+      after_delivery(); // the decision to skip an entry may be committed now, or an export may have advanced
     feeds_.serve();
     for (const auto& read : out.reads)
       send(parts_.reader, wal_read{replica_.id, read.peer, read.first, read.last, read.bytes_max,
@@ -285,6 +292,8 @@ private:
     for (auto& message : messages) {
       if (auto* vote = std::get_if<vote_reply>(&message.body)) {
         vote->clock = wall_milliseconds();
+      } else if (auto* taken = std::get_if<append_reply>(&message.body)) {
+        taken->awaits_commit = feeds_.has_readers();
       } else if (auto* beat = std::get_if<heartbeat>(&message.body)) {
         beat->snapshot_required = core_.needs_snapshot(message.to) && snapshots_.withholds();
         beat->unneeded = beat->sleep ? beat->commit.index : watch_.unneeded();
@@ -356,7 +365,7 @@ private:
     if (reports_.report_restored())
       report();
     snapshots_.continue_import(!committed_.empty());
-    if (auto step = machine_.deliver_next()) {
+    if (auto step = moves_.holds_delivery() ? std::nullopt : machine_.deliver_next()) {
       auto part = decode_restored_part(step->payload);
       part ? snapshots_.deliver_restored(std::move(*part)) : moves_.deliver(*step);
     }
@@ -379,7 +388,7 @@ private:
     auto x = describe();
     if ((x.votes || replica_.core().options().read_only) && x.failure.empty() && !x.snapshot_required
         && x.compaction == compaction_obstacle::none && x.counted_sessions < counted_sessions_max / 2)
-      parts_.sleep->rest({replica_.id, x.leader.id, x.log_bytes, x.state_bytes, x.machine_version});
+      parts_.sleep->rest({replica_.id, x.leader.id, x.log_bytes, x.state_bytes, x.machine_version, x.basis});
   }
 
   bool may_quiesce() {

@@ -129,8 +129,9 @@ struct partition_parts : partition_settings {
   partition_info birth;    ///< The partition as it was created.
   std::uint64_t seed = 1;  ///< Seed of the random election timeouts.
   std::vector<node_id> maintenance; ///< Members in maintenance, ascending.
-  std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{}); ///< Shared by the partitions.
-  std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0); ///< The same.
+  std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});   ///< Shared by the partitions.
+  std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{}); ///< The same.
+  std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0);   ///< The same.
   std::shared_ptr<slow_operation_log> slow_commits; ///< Shared by the partitions of the node.
   std::shared_ptr<node_counters> counters;          ///< Shared by the partitions of the node.
   std::shared_ptr<budget_share> proposals; ///< The node charges each proposal; the partition returns the charge.

@@ -124,7 +124,8 @@ void range_mover::deliver(const entry& step) {
     import_range{change.what, step.index, change.offset, std::move(change.data), change.last,
                  machine_.delivery.version_at(step.index), step.steady_time},
     [=, this](const import_result& reply) {
-      reply.ok ? machine_.on_applied({}) : refuse(reply.reason.empty() ? "no reason" : reply.reason);
+      reply.ok ? machine_.on_applied({reply.durable_index, {}, {}, reply.state_bytes, reply.middle})
+               : refuse(reply.reason.empty() ? "no reason" : reply.reason);
     },
     [=, this](const caf::error& reason) {
       reason == caf::sec::request_receiver_down ? machine_.on_apply_error(reason) : refuse(machine_.text_of(reason));
@@ -169,25 +170,46 @@ void range_mover::check_refused_import() {
 
 // -- exports ----------------------------------------------------------------------------------------------------------
 
+/// The first part and each part under the fence wait for the entries that are committed at the request. Other parts do not,
+/// because entries may wait for them.
 void range_mover::handle(const range_export& request, responder<range_part> to) {
-  waiting_.push_back({std::move(to), request, machine_.state().index()});
+  auto is_fenced = machine_.state().owner().fence() == request.what;
+  auto index = is_fenced || request.cursor.empty() ? machine_.state().index() : log_index{};
+  waiting_.push_back({std::move(to), request, index, is_fenced});
   continue_exports();
 }
 
-/// An export begins when the state machine has applied all entries that were committed at the request.
 void range_mover::continue_exports() {
-  std::erase_if(waiting_, [this](const waiting_export& next) {
-    if (replica_.works() && !machine_.halted() && replica_.core().is_ready()
-        && machine_.delivery.handled() < next.index)
-      return false;
-    if (auto refused = refuse_export(next.request))
-      replica_.refuse(next.to, std::move(*refused));
-    else
-      ask_range(next.request, next.to);
-    return true;
-  });
-  if (!replica_.works() || !machine_.state().owner().fence())
+  const auto& core = replica_.core();
+  if (export_
+      && !(replica_.works() && core.is_leader() && export_->lives(core.current_term(), machine_.state().owner())))
     end_export();
+  std::erase_if(waiting_, [this](const waiting_export& next) { return serve(next); });
+}
+
+/// Returns true if the request has its answer.
+bool range_mover::serve(const waiting_export& next) {
+  auto refused = refuse_export(next.request);
+  if (!refused && !next.is_fenced && !machine_.exports_under_writes) {
+    next.to({status::success, replica_.known_leader(), {}, {}, {}, {}, false, true});
+    return true;
+  }
+  if (!refused && machine_.delivery.handled() < next.index)
+    return false;
+  if (!refused && (export_ ? export_->yields_to(next.request) : next.request.cursor.empty())) {
+    end_export();
+    open_session_ = range_sessions | ++last_session_;
+    export_.emplace(next.request, replica_.core().current_term(), last_session_, machine_.state_bytes);
+  }
+  switch (export_ && !refused ? export_->turn_of(next.request) : export_core::turn::lost) {
+    case export_core::turn::next: ask_range(next); return false;
+    case export_core::turn::wait: return false;
+    case export_core::turn::again: next.to(export_->part()); break;
+    case export_core::turn::lost:
+      replica_.refuse(
+        next.to, refused.value_or(operation_result{status::errored, "this node has no such export; begin a new one"}));
+  }
+  return true;
 }
 
 std::optional<operation_result> range_mover::refuse_export(const range_export& request) const {
@@ -195,48 +217,75 @@ std::optional<operation_result> range_mover::refuse_export(const range_export& r
     return refused;
   if (!replica_.core().is_ready())
     return {{status::node_is_not_leader, replica_.explain(status::node_is_not_leader)}};
-  if (const auto& fence = machine_.state().owner().fence(); !fence || *fence != request.what)
-    return {
-      {status::partition_moved, replica_.name() + " has no fence of operation " + to_string(request.what.operation)}};
+  if (!machine_.state().owner().may_export(request.what))
+    return {{status::partition_moved,
+             "operation " + to_string(request.what.operation) + " does not go on in " + replica_.name()}};
   if (!machine_.handles.divisible)
     return {{status::snapshot_required,
              machine_.name() + " does not export a part of its state; use a divisible_state_machine"}};
-  if (!request.cursor.empty() && (!export_ || export_->attempt != request.attempt))
-    return {{status::errored, "this node has no such export; begin a new one"}};
   return std::nullopt;
 }
 
-void range_mover::ask_range(const range_export& request, const responder<range_part>& to) {
-  bytes library;
-  if (request.cursor.empty()) {
-    end_export();
-    export_ = running_export{request.attempt, range_sessions | ++last_session_};
-    library = machine_.state().encode_moving(request.what);
-  }
-  auto session = export_->session;
-  auto answered = [=, this](const state_chunk& chunk) {
-    if (chunk.last && export_ && export_->session == session)
-      end_export();
-    to(within_limit({status::success, replica_.known_leader(), {}, library, chunk.data, chunk.cursor, chunk.last}));
+/// The last entry may be hours old. Under the fence its time is right, because no client can renew a deadline there.
+void range_mover::ask_range(const waiting_export& next) {
+  auto goes_on = [this, session = export_->session()] { return export_ && export_->session() == session; };
+  auto answered = [=, this, what = next.request.what](const state_chunk& chunk) {
+    if (goes_on())
+      on_exported(what, chunk);
+    continue_exports();
+    if (has_held_)
+      replica_.flush_soon();
   };
   auto refused = [=, this](const caf::error& reason) {
-    to({status::errored, {}, machine_name() + " has refused export_range: " + machine_.text_of(reason), {}, {}, {}});
+    if (goes_on())
+      export_->failed(
+        {status::errored, {}, machine_name() + " has refused export_range: " + machine_.text_of(reason), {}, {}, {}});
+    continue_exports();
   };
-  export_range next{request.what, session, request.cursor, static_cast<std::size_t>(request.bytes_max),
-                    machine_.state().steady_time()};
-  machine_.ask<state_chunk>(machine_.handles.divisible, std::move(next), answered, refused);
+  export_range wanted{next.request.what,
+                      open_session_,
+                      export_->ask(next.is_fenced, replica_.now()),
+                      static_cast<std::size_t>(next.request.bytes_max),
+                      next.is_fenced ? machine_.state().steady_time() : replica_.steady_time(),
+                      next.is_fenced};
+  machine_.ask<state_chunk>(machine_.handles.divisible, std::move(wanted), answered, refused);
+}
+
+void range_mover::on_exported(const moving_state& what, const state_chunk& chunk) {
+  auto& part = export_->answered(chunk.data, chunk.cursor, chunk.last);
+  part.leader = replica_.known_leader();
+  part.machine_version = machine_.state().machine_version();
+  if (part.last) {
+    part.library = machine_.state().encode_moving(what);
+    close_session();
+  }
+  if (auto refused = refuse_size(part))
+    export_->failed(std::move(*refused));
+}
+
+void range_mover::note_committed(const std::vector<entry>& committed) noexcept {
+  if (export_)
+    for (const auto& next : committed)
+      export_->note_committed(next);
+}
+
+/// From the fence on, each wait would prolong the time without service.
+bool range_mover::holds_delivery() {
+  const auto& delivery = machine_.delivery;
+  return has_held_ = export_ && !owner().fence() && delivery.waiting() > 0 && !delivery.is_outstanding()
+                     && export_->holds(replica_.now());
 }
 
 /// A part must fit into one answer between nodes, and into the proposal queue of the target. This check comes before both,
 /// so that its result does not depend on where the leaders are.
-range_part range_mover::within_limit(range_part part) const {
+std::optional<range_part> range_mover::refuse_size(const range_part& part) const {
   auto queue_bytes = replica_.core().options().proposal_queue_bytes_max;
   auto most = std::min(answer_bytes_max, queue_bytes - std::min(queue_bytes, part_overhead_bytes));
   if (part.library.size() + part.data.size() + part.cursor.size() <= most)
-    return part;
+    return std::nullopt;
   range_part refused;
   refused.code = status::payload_too_large;
-  refused.reason = machine_name() + " has exported a part of " + std::to_string(part.data.size() + part.cursor.size())
+  refused.reason = machine_name() + " has exported a part of " + std::to_string(part.data.size())
                    + " bytes, and sessions and undecided proposals add " + std::to_string(part.library.size())
                    + ", but the maximum is " + std::to_string(most) + ": "
                    + (part.library.size() > part.data.size() ? "decide the proposals first" : "export smaller parts")
@@ -249,8 +298,13 @@ std::string range_mover::machine_name() const {
 }
 
 void range_mover::end_export() {
-  if (auto ended = std::exchange(export_, std::nullopt))
-    machine_.tell(kommander::end_export{replica_.id, ended->session});
+  export_.reset();
+  close_session();
+}
+
+void range_mover::close_session() {
+  if (auto session = std::exchange(open_session_, 0); session != 0)
+    machine_.tell(kommander::end_export{replica_.id, session});
 }
 
 void range_mover::fail_all(status code, const std::string& reason) {

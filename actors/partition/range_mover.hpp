@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "actors/partition/export_core.hpp"
 #include "actors/partition/replies.hpp"
 
 namespace kommander {
@@ -37,6 +38,17 @@ public:
   /// Lets the state machine continue if the operation with the refused part is rolled back.
   void check_refused_import();
 
+  /// Counts committed entries that change exported keys.
+  void note_committed(const std::vector<entry>& committed) noexcept;
+
+  /// Call this before each delivery. True if the entries must wait, because writes outrun the export.
+  [[nodiscard]] bool holds_delivery();
+
+  /// True if the last delivery had to wait. The actor then tries again with each tick and each flush.
+  [[nodiscard]] bool has_held() const noexcept {
+    return has_held_;
+  }
+
   void continue_exports();
   void end_export();
 
@@ -54,12 +66,8 @@ private:
   struct waiting_export {
     responder<range_part> to;
     range_export request;
-    log_index index; ///< The state machine must first handle this entry.
-  };
-
-  struct running_export {
-    std::uint64_t attempt = 0;
-    std::uint64_t session = 0;
+    log_index index;        ///< The state machine must first handle this entry.
+    bool is_fenced = false; ///< True if the fence is at or before `index`.
   };
 
   struct refused_part {
@@ -75,9 +83,12 @@ private:
   void on_import_refused(refused_part part);
   [[nodiscard]] control_result import_refusal() const;
   [[nodiscard]] std::optional<operation_result> refuse_export(const range_export& request) const;
-  void ask_range(const range_export& request, const responder<range_part>& to);
-  [[nodiscard]] range_part within_limit(range_part part) const;
+  [[nodiscard]] bool serve(const waiting_export& next);
+  void ask_range(const waiting_export& next);
+  void on_exported(const moving_state& what, const state_chunk& chunk);
+  [[nodiscard]] std::optional<range_part> refuse_size(const range_part& part) const;
   [[nodiscard]] std::string machine_name() const;
+  void close_session();
 
   local_replica& replica_;
   machine_driver& machine_;
@@ -85,8 +96,10 @@ private:
   std::optional<pending_ownership> pending_;
   refused_part refused_; ///< Valid while the state machine has stopped at it.
   std::vector<waiting_export> waiting_;
-  std::optional<running_export> export_;
+  std::optional<export_core> export_;
   std::uint64_t last_session_ = 0;
+  std::uint64_t open_session_ = 0; ///< Session that the state machine keeps. 0: none.
+  bool has_held_ = false;
 };
 
 } // namespace kommander

@@ -66,6 +66,9 @@ private:
       return replica_.refuse(
         to, {status::restore_in_progress,
              replica_.name() + " does not know yet which version its state machine's data have; repeat the query"});
+    auto keys = replica_.id ? machine_.readable() : std::nullopt;
+    if (auto unknown = refuse_keys(keys.has_value()))
+      return replica_.refuse(to, std::move(*unknown));
     auto answered = [=, this](const machine_answer& answer) mutable {
       result.time = replica_.ticket_clock.issue(replica_.now());
       if (answer.payload.size() <= answer_bytes_max) {
@@ -82,9 +85,27 @@ private:
       result.reason = "the state machine has refused the query: " + machine_.text_of(why);
       to(std::move(result));
     };
-    machine_.ask<machine_answer>(machine_.handles.plain,
-                                 machine_query{replica_.id, question, *version, replica_.steady_time()}, answered,
-                                 refused);
+    machine_.ask<machine_answer>(
+      machine_.handles.plain,
+      machine_query{replica_.id, question, *version, replica_.steady_time(), keys ? keys->range : std::nullopt},
+      answered, refused);
+  }
+
+  /// A state machine that is ahead of the library's state may have deleted keys. After the restore this is harmless: the log
+  /// has stored the commit of a fence before the entry that deletes its keys.
+  [[nodiscard]] std::optional<operation_result> refuse_keys(bool has_keys) const {
+    if (!replica_.id || !machine_.handles.divisible || !machine_.state().owner().is_routed())
+      return std::nullopt;
+    const auto& core = replica_.core();
+    auto is_ahead =
+      machine_.delivery.is_ahead() && (!machine_.restored() || core.doubts().machine_index() > core.log().last());
+    if (is_ahead || machine_.imported_version != 0 || !machine_.delivers())
+      return {{status::restore_in_progress,
+               replica_.name() + " does not know yet which keys its state machine has; repeat the query"}};
+    if (!has_keys)
+      return {
+        {status::partition_moved, replica_.name() + " serves no keys while they move; repeat the query with a key"}};
+    return std::nullopt;
   }
 
   /// Returns the time for which this replica may be behind. A leader that no longer hears a majority may have a successor.

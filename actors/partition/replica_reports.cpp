@@ -180,6 +180,8 @@ partition_status replica_reports::describe(const replica_watch& watch) const {
   result.quarantined = !result.quarantine_reason.empty();
   result.failure = explain_failure();
   result.state_bytes = machine_.state_bytes;
+  if (reported_.serves) // so the state machine has applied the step that began this generation
+    result.basis = {reported_.serves->current, machine_.middle, static_cast<bool>(machine_.handles.divisible)};
   result.voters = without_disks(group.voters);
   result.former_voters = without_disks(group.old_voters);
   result.stalled_for = watch.stalled_for(at);

@@ -2,6 +2,14 @@
 
 namespace kommander {
 
+namespace {
+
+bool has_key(const std::optional<served_keys>& keys, std::uint32_t key_hash) {
+  return keys && (!keys->range || keys->range->contains(key_hash));
+}
+
+} // namespace
+
 proposal_id replies::add(caller to, std::optional<queue_cost> cost) {
   if (auto* writer = std::get_if<proposer>(&to); writer != nullptr && cost)
     writer->entries = cost->entries;
@@ -121,6 +129,9 @@ bool replies::reader::answer(replies& from, const core_reply& reply) const {
     replica.refuse(to, std::move(*changed));
   else if (auto moved = has_keys ? machine.state().owner().refusal(key_hash, expected) : std::nullopt)
     replica.refuse(to, {status::partition_moved, replica.explain_moved(*moved, key_hash)});
+  else if (has_keys && key_hash != any_key && !has_key(machine.readable(), key_hash))
+    replica.refuse(to,
+                   {status::partition_moved, machine.name() + " still imports the data of this key; repeat the read"});
   else
     to({reply.code, reply.index, replica.leader_info(), from.explain_read(reply.code),
         reply.code == status::success ? machine.delivery.version_at(machine.delivery.handled()) : 0});

@@ -255,6 +255,8 @@ void snapshot_transfer::on_import_result(const import_result& reply) {
   machine_.imported_version = 0;
   if (!replica_.works() || import_.session() != part.session)
     return;
+  if (reply.ok && part.last)
+    machine_.take_size(reply);
   if (!reply.ok && !replica_.id && !replica_.core().wants_state())
     imports_alone_ = true; // the cluster needs the map and the roster in any case
   if (!reply.ok && !imports_alone_)
@@ -319,12 +321,13 @@ void snapshot_transfer::deliver_restored(restored_part part) {
   if (is_replaced)
     return machine_.on_applied({});
   if (!machine_.handles.full)
-    return refuse(
-      "it is not a full_state_machine: use the state machine that has made the backup, for example with --kv-path");
+    return refuse("it is not a full_state_machine: use the state machine that has made the backup");
   if (part.offset != restored_bytes_)
     return refuse("a part is missing");
   restored_bytes_ += part.data.size();
-  auto answered = [=, this](const import_result& reply) { reply.ok ? machine_.on_applied({}) : refuse(reply.reason); };
+  auto answered = [=, this](const import_result& reply) {
+    reply.ok ? machine_.on_applied({{}, {}, {}, reply.state_bytes, reply.middle}) : refuse(reply.reason);
+  };
   auto refused = [=, this](const caf::error& reason) { refuse(machine_.text_of(reason)); };
   import_state next{replica_.id, restored_session, part.index, part.offset, std::move(part.data), part.last};
   machine_.ask<import_result>(machine_.handles.full, std::move(next), answered, refused);

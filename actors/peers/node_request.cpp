@@ -109,7 +109,9 @@ void fields(Codec& codec, control_result& reply) {
 template <class Codec>
 void fields(Codec& codec, range_part& reply) {
   reply_fields(codec, reply);
-  codec(reply.library, reply.data, reply.cursor, reply.last);
+  codec(reply.library, reply.data, reply.cursor);
+  codec.flags(reply.last, reply.wants_fence);
+  codec(reply.machine_version);
 }
 
 template <class Codec>

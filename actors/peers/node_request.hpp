@@ -39,10 +39,10 @@ struct control_result {
   friend bool operator==(const control_result&, const control_result&) = default;
 };
 
-/// Requests a part of the moving state from the leader of `what.source`, after it has applied the fence.
+/// Requests a part of the moving state from the leader of `what.source`. A repeated request gets the same part.
 struct range_export {
   moving_state what;
-  std::uint64_t attempt = 0; ///< Number of the export. A new number starts a new export.
+  std::uint64_t attempt = 0; ///< Number of the export. A higher number starts a new export.
   bytes cursor;              ///< Position. Empty: the first part.
   std::uint64_t bytes_max = 0;
 
@@ -53,10 +53,13 @@ struct range_part {
   status code = status::errored;
   node_id leader;
   std::string reason;
-  bytes library; ///< First part: the library's own state of the moving keys (sessions and undecided tickets).
+  bytes library; ///< Last part: the library's own state of the moving keys (sessions and undecided tickets).
   bytes data;
-  bytes cursor; ///< Position of the next part. Empty in the last one.
-  bool last = false;
+  bytes cursor;      ///< Position of the next part. Empty in the last one, and if the export cannot begin yet.
+  bool last = false; ///< True if it completes the data. It was exported after the fence.
+  bool wants_fence =
+    false; ///< True if the export should continue under the fence. Without a cursor, it must begin there.
+  std::uint32_t machine_version = 1; ///< Version of the source's state machine.
 
   friend bool operator==(const range_part&, const range_part&) = default;
 };

@@ -108,6 +108,7 @@ public:
   bool disk_full = false;        ///< `disk_full` of the last answer.
   std::uint64_t round_slept = 0; ///< Last round that it answered as quiescent.
   bool wants_state = false;      ///< `wants_state` of the last answer.
+  bool awaits_commit = false;    ///< `awaits_commit` of the last acknowledgement.
 
 private:
   struct window_slot {

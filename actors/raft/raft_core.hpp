@@ -467,7 +467,7 @@ private:
   void replicate(node_id peer, progress& state);
   void send_entries(node_id peer, progress& state, std::vector<entry> entries);
   void send_heartbeats(leader& self);
-  void send_commit_notices(leader& self);
+  void send_commit_notices(leader& self, bool to_all = true);
   void send_heartbeat(const leader& self, node_id peer, progress& state);
   [[nodiscard]] log_index commit_for(const progress& peer) const noexcept;
   void hand_over_if_caught_up(leader& self);

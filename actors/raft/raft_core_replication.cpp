@@ -130,6 +130,7 @@ void raft_core::on(const raft_message& message, const append_reply& reply) {
   }
   if (reply.index > log_.last())
     return; // no peer can have more entries than this leader has sent
+  peer.awaits_commit = reply.awaits_commit;
   auto news = peer.accepted(reply.index);
   if (peer.next() <= log_.last())
     replicate_pending_ = true;
@@ -206,6 +207,8 @@ void raft_core::commit_by_majority() {
   if (const auto* last = log_.find(commit_);
       !options_.partition || (last != nullptr && last->kind == entry_kind::control))
     send_commit_notices(*self);
+  else if (commit_ == log_.last()) // otherwise, the commit of the next entries follows soon
+    send_commit_notices(*self, false);
   confirm_reads();
   if (commit_ >= self->first_of_term && !has_failed())
     configuration_committed();
@@ -259,9 +262,9 @@ void raft_core::send_heartbeats(leader& self) {
   confirm_reads();
 }
 
-void raft_core::send_commit_notices(leader& self) {
+void raft_core::send_commit_notices(leader& self, bool to_all) {
   for (auto& [id, peer] : self.peers) {
-    if (std::min(commit_for(peer), peer.match()) > peer.commit_sent)
+    if ((to_all || peer.awaits_commit) && std::min(commit_for(peer), peer.match()) > peer.commit_sent)
       send_heartbeat(self, id, peer);
   }
 }

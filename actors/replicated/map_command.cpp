@@ -10,7 +10,7 @@ namespace kommander {
 // The number of a command is its position in the variant, and part of the format.
 static_assert(std::is_same_v<map_command,
                              std::variant<map_initialize, map_create, map_begin, map_advance, map_cancel, member_change,
-                                          map_replication, map_place, map_rename, map_prefer, map_restore>>);
+                                          map_replication, map_place, map_rename, map_prefer, map_restore, map_pause>>);
 
 template <class Codec>
 void fields(Codec& codec, map_initialize& command) {
@@ -39,6 +39,8 @@ void fields(Codec& codec, map_begin& command) {
   codec(command.source, command.target);
   codec.flags(command.routed, command.application_moves_data, command.allow_unowned_range, command.force);
   key_hash_field(codec, command.boundary, true);
+  codec(command.planned_in);
+  node_ids(codec, command.replicas, members_max);
 }
 
 template <class Codec>
@@ -101,6 +103,11 @@ void fields(Codec& codec, map_restore& command) {
   name_fields(codec, command.founder.name, command.founder.client);
   codec.fixed(command.cluster);
   codec.require(command.founder.id && command.cluster != 0);
+}
+
+template <class Codec>
+void fields(Codec&, map_pause&) {
+  // nop
 }
 
 template <class Codec>

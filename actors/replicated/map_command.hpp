@@ -45,6 +45,9 @@ struct map_begin {
   bool application_moves_data = false;
   bool allow_unowned_range = false; ///< Remove: true if the keys may remain without an owner.
   bool force = false;               ///< Remove: true if the replicas need not agree, because they are lost.
+  /// Automatic split or merge: version of the map that has led to it. Any other version refuses it. 0: on request.
+  map_version planned_in = {};
+  std::vector<node_id> replicas = {}; ///< Automatic split: voters of a target with its own placement, ascending.
 
   friend bool operator==(const map_begin&, const map_begin&) = default;
 };
@@ -53,8 +56,8 @@ struct map_begin {
 /// a cancellation, the operation ends as `cancelled`.
 struct map_advance {
   operation_id operation;
-  operation_phase from = operation_phase::fencing;
-  operation_phase to = operation_phase::copying;
+  operation_phase from = operation_phase::copying;
+  operation_phase to = operation_phase::fencing;
   std::string reason; ///< With `rolling_back`: the cause, for the user. At most `reason_bytes_max` bytes.
 
   friend bool operator==(const map_advance&, const map_advance&) = default;
@@ -139,8 +142,13 @@ struct map_restore {
   friend bool operator==(const map_restore&, const map_restore&) = default;
 };
 
+/// Holds back automatic operations. The leader of partition 0 measures the time, because the map has no clock.
+struct map_pause {
+  friend bool operator==(const map_pause&, const map_pause&) = default;
+};
+
 using map_command = std::variant<map_initialize, map_create, map_begin, map_advance, map_cancel, member_change,
-                                 map_replication, map_place, map_rename, map_prefer, map_restore>;
+                                 map_replication, map_place, map_rename, map_prefer, map_restore, map_pause>;
 
 /// Longer reasons are cut.
 inline constexpr std::size_t reason_bytes_max = 512;

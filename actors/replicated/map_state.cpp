@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/common/node_sets.hpp"
 #include "actors/replicated/placement_steps.hpp"
 #include "actors/replicated/roster_steps.hpp"
 
@@ -58,8 +59,8 @@ bool are_neighbours(const hash_range& one, const hash_range& other) {
 bool is_step(operation_phase from, operation_phase to) {
   using phase = operation_phase;
   switch (from) {
-    case phase::fencing: return to == phase::copying || to == phase::rolling_back;
-    case phase::copying: return to == phase::committed || to == phase::rolling_back;
+    case phase::copying: return to == phase::fencing || to == phase::rolling_back;
+    case phase::fencing: return to == phase::committed || to == phase::rolling_back;
     case phase::committed: return to == phase::done;
     case phase::rolling_back: return to == phase::failed || to == phase::cancelled;
     default: return false;
@@ -154,6 +155,7 @@ map_outcome map_state::apply(operation_id, const map_restore& command) {
   map_.roster = {founder.joined, {founder}};
   map_.cluster = command.cluster;
   map_.preferred = {};
+  map_.paused = {};
   for (auto& partition : map_.partitions) {
     partition.preferred = {};
     partition.initial_voters = {founder.id};
@@ -161,6 +163,11 @@ map_outcome map_state::apply(operation_id, const map_restore& command) {
     if (replicas_wanted(map_, partition.placement, 1) > 0)
       partition.placement.replicas = {founder.id};
   }
+  return changed({}, {});
+}
+
+map_outcome map_state::apply(operation_id, const map_pause&) {
+  map_.paused = map_.version + 1;
   return changed({}, {});
 }
 
@@ -189,6 +196,9 @@ map_outcome map_state::apply(operation_id id, const map_create& command) {
 map_outcome map_state::apply(operation_id id, const map_begin& command) {
   if (command.kind == operation_kind::create || (command.boundary > key_hash_max && command.boundary != any_key))
     return refused(status::invalid_argument, "the kind of the operation or the boundary is invalid");
+  if (command.planned_in && command.planned_in != map_.version)
+    return refused(status::errored, "the operation was planned in version " + to_string(command.planned_in)
+                                      + " of the map, but the present one is " + to_string(map_.version));
   if (const auto* same = find_done(map_, command))
     return repeated(same->id, same->target);
   auto* source = find(command.source);
@@ -214,7 +224,7 @@ map_outcome map_state::begin_remove(operation_id id, const map_begin& command, p
     return remove_lost(id, source);
   source.state = partition_state::draining;
   ++source.current;
-  add_operation(id, operation_kind::remove, source);
+  add_operation(id, operation_kind::remove, source).phase = operation_phase::fencing; // it has nothing to copy
   return changed(id, source.id);
 }
 
@@ -249,7 +259,6 @@ map_outcome map_state::begin_split(operation_id id, const map_begin& command, pa
     return *refusal;
   hash_range moving = command.routed ? hash_range{boundary, source.range.last} : hash_range{};
   source.state = partition_state::splitting;
-  ++source.current;
   auto factor = source.placement.factor;
   auto preferred = source.preferred;
   auto& operation = add_operation(id, operation_kind::split, source); // before `source` moves in memory
@@ -257,10 +266,11 @@ map_outcome map_state::begin_split(operation_id id, const map_begin& command, pa
   operation.moving = moving;
   operation.application_moves_data = command.application_moves_data;
   auto nodes = voters_for_replicas();
-  operation.target = add_partition(command.target, command.routed, moving, true, factor, nodes);
+  operation.target = add_partition(command.target, command.routed, moving, true, factor, nodes, command.replicas);
+  find(operation.target)->automatic_boundary = static_cast<bool>(command.planned_in);
   find(operation.target)->preferred = std::move(preferred);
   operation.target_generation = generation{1};
-  return changed(id, operation.target);
+  return begun(operation, command);
 }
 
 map_outcome map_state::begin_merge(operation_id id, const map_begin& command, partition_info& source) {
@@ -277,12 +287,11 @@ map_outcome map_state::begin_merge(operation_id id, const map_begin& command, pa
     return refused(status::errored, "the key hashes " + to_string(source.range) + " and " + to_string(target->range)
                                       + " are not neighbours");
   source.state = partition_state::draining;
-  ++source.current;
   auto& operation = add_operation(id, operation_kind::merge, source);
   operation.application_moves_data = command.application_moves_data;
   operation.target = command.target;
   operation.target_generation = target->current;
-  return changed(id, command.target);
+  return begun(operation, command);
 }
 
 map_outcome map_state::apply(operation_id, const map_advance& step) {
@@ -300,14 +309,15 @@ map_outcome map_state::apply(operation_id, const map_advance& step) {
   }
   auto target = operation->target;
   switch (step.to) {
+    case operation_phase::fencing: // only now, so that the map and the source's log have one generation during the copy
+      operation->source_generation = ++find(operation->source)->current;
+      operation->phase = step.to;
+      break;
     case operation_phase::committed: commit(*operation); break;
     case operation_phase::rolling_back: roll_back(*operation, step.reason); break;
     case operation_phase::done: end(step.operation, operation_phase::done); break;
-    case operation_phase::failed:
-    case operation_phase::cancelled:
+    default:
       end(step.operation, cancelled_.contains(step.operation) ? operation_phase::cancelled : operation_phase::failed);
-      break;
-    default: operation->phase = step.to;
   }
   return changed(step.operation, target);
 }
@@ -410,6 +420,13 @@ map_outcome map_state::apply(operation_id, const map_place& step) {
 
 // -- steps ----------------------------------------------------------------------------------------------------------
 
+map_outcome map_state::begun(operation_info& operation, const map_begin& command) {
+  operation.automatic = static_cast<bool>(command.planned_in);
+  if (operation.automatic)
+    map_.paused = {};
+  return changed(operation.id, operation.target);
+}
+
 /// Changes the ranges. From here on, the operation cannot be rolled back.
 void map_state::commit(operation_info& operation) {
   auto& source = *find(operation.source);
@@ -424,6 +441,8 @@ void map_state::commit(operation_info& operation) {
     target->state = partition_state::active;
   } else {
     remove(source);
+    if (operation.kind == operation_kind::merge && operation.routed && source.range < target->range)
+      target->automatic_boundary = source.automatic_boundary;
     if (operation.kind == operation_kind::merge && operation.routed)
       target->range = {std::min(target->range.first, operation.moving.first),
                        std::max(target->range.last, operation.moving.last)};
@@ -512,9 +531,9 @@ std::optional<map_outcome> map_state::refusal_of_new(partition_id id) const {
   return std::nullopt;
 }
 
-/// Returns the new partition's id. `id` 0: the next free id.
+/// Returns the new partition's id. `id` 0: the next free id. Voters among `wished` get its replicas first.
 partition_id map_state::add_partition(partition_id id, bool routed, const hash_range& range, bool receiving,
-                                      std::uint32_t factor, replica_choice& nodes) {
+                                      std::uint32_t factor, replica_choice& nodes, const std::vector<node_id>& wished) {
   partition_info added;
   added.id = id ? id : map_.next_id;
   added.state = receiving ? partition_state::receiving : partition_state::active;
@@ -528,7 +547,7 @@ partition_id map_state::add_partition(partition_id id, bool routed, const hash_r
   added.placement.factor = factor;
   added.placement.version = added.created;
   if (auto wanted = replicas_wanted(map_, added.placement, added.initial_voters.size()); wanted > 0) {
-    added.placement.replicas = added.initial_voters = nodes.choose(wanted, {});
+    added.placement.replicas = added.initial_voters = nodes.choose(wanted, common(wished, added.initial_voters));
     added.placement.read_only = map_.roster.read_only_members();
     nodes.place({}, added.placement.replicas);
   }

@@ -89,12 +89,14 @@ private:
   map_outcome apply(operation_id id, const map_rename& command);
   map_outcome apply(operation_id id, const map_prefer& change);
   map_outcome apply(operation_id id, const map_restore& command);
+  map_outcome apply(operation_id id, const map_pause& command);
 
   map_outcome begin_remove(operation_id id, const map_begin& command, partition_info& source);
   map_outcome remove_lost(operation_id id, partition_info& lost);
   map_outcome begin_split(operation_id id, const map_begin& command, partition_info& source);
   map_outcome begin_merge(operation_id id, const map_begin& command, partition_info& source);
 
+  map_outcome begun(operation_info& operation, const map_begin& command);
   void commit(operation_info& operation);
   void roll_back(operation_info& operation, const std::string& reason);
   void end(operation_id id, operation_phase how);
@@ -105,7 +107,7 @@ private:
   [[nodiscard]] std::optional<map_outcome> refusal_of_new(partition_id id) const;
   [[nodiscard]] replica_choice voters_for_replicas() const;
   partition_id add_partition(partition_id id, bool routed, const hash_range& range, bool receiving,
-                             std::uint32_t factor, replica_choice& nodes);
+                             std::uint32_t factor, replica_choice& nodes, const std::vector<node_id>& wished = {});
   void remove(partition_info& partition);
   operation_info& add_operation(operation_id id, operation_kind kind, const partition_info& source);
   partition_info* find(partition_id id) noexcept;

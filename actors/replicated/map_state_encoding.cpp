@@ -25,7 +25,7 @@ template <class Codec>
 void fields(Codec& codec, partition_info& partition) {
   codec(partition.id);
   codec.choice(partition.state, partition_state::removed);
-  codec.flags(partition.routed, partition.created_by_split);
+  codec.flags(partition.routed, partition.created_by_split, partition.automatic_boundary);
   codec(partition.range, partition.current, partition.created, partition.initial_range);
   node_ids(codec, partition.initial_voters, members_max);
   codec(partition.placement, partition.preferred, partition.initial_machine_version);
@@ -37,7 +37,7 @@ void fields(Codec& codec, operation_info& operation) {
   codec.choice(operation.kind, operation_kind::merge);
   codec.choice(operation.phase, operation_phase::failed);
   codec(operation.source, operation.target);
-  codec.flags(operation.routed, operation.application_moves_data);
+  codec.flags(operation.routed, operation.application_moves_data, operation.automatic);
   codec(operation.moving, operation.source_generation, operation.target_generation);
   codec.text(operation.reason, reason_bytes_max);
 }
@@ -81,7 +81,7 @@ void map_state::content(Codec& codec) {
   codec.list(ended_);
   codec.number(map_.replication_factor, members_max);
   codec.fixed(map_.cluster);
-  codec(map_.preferred, map_.format, map_.machine_version, map_.roster);
+  codec(map_.preferred, map_.format, map_.machine_version, map_.paused, map_.roster);
 }
 
 void map_state::encode(byte_writer& out) const {

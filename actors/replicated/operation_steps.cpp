@@ -17,11 +17,10 @@ moving_state moving_of(const operation_info& operation) {
 std::vector<partition_step> steps_of(const operation_info& operation) {
   using step = ownership_step;
   switch (operation.phase) {
-    case operation_phase::fencing:
+    case operation_phase::copying:
       // A new partition first elects a leader, so that writes do not wait for the election behind the fence.
-      if (operation.kind == operation_kind::remove)
-        return {{operation.source, step::fence}};
-      return {{operation.target, step::ready}, {operation.source, step::fence}};
+      return {{operation.target, step::ready}};
+    case operation_phase::fencing: return {{operation.source, step::fence}};
     case operation_phase::committed:
       // The target first: until it serves, only the source has the data.
       if (operation.kind == operation_kind::split)
@@ -39,8 +38,8 @@ std::vector<partition_step> steps_of(const operation_info& operation) {
 
 operation_phase next_phase(const operation_info& operation) noexcept {
   switch (operation.phase) {
-    case operation_phase::fencing: return operation_phase::copying;
-    case operation_phase::copying: return operation_phase::committed;
+    case operation_phase::copying: return operation_phase::fencing;
+    case operation_phase::fencing: return operation_phase::committed;
     case operation_phase::committed: return operation_phase::done;
     case operation_phase::rolling_back: return operation_phase::failed;
     default: return operation.phase;

@@ -12,7 +12,7 @@ namespace kommander {
 /// Returns the part of the source's state that moves. Removal: all of it, without a target.
 moving_state moving_of(const operation_info& operation);
 
-/// True if the library copies the state. Otherwise, `copying` ends at once.
+/// True if the library copies the state. Otherwise, `copying` and `fencing` end after their steps.
 inline bool copies_state(const operation_info& operation) noexcept {
   return (operation.kind == operation_kind::split || operation.kind == operation_kind::merge)
          && !operation.application_moves_data;

@@ -109,7 +109,7 @@ ownership::outcome ownership::commit_import(const ownership_change& x) {
   if (fence_)
     return refused("operation " + to_string(fence_->operation) + " goes on here");
   auto is_known = incoming_ && incoming_->operation == x.what.operation;
-  // The source is fenced all the time, so every attempt has the same data. The leader that has seen this complete
+  // A last part follows the fence, so every complete attempt has the same data. The leader that has seen this complete
   // attempt may commit the operation at any time, even if another leader has begun a later attempt.
   if (is_known && incoming_->complete)
     return repeated();
@@ -118,7 +118,7 @@ ownership::outcome ownership::commit_import(const ownership_change& x) {
   if (!is_known || x.attempt > incoming_->attempt) {
     if (x.number != 0)
       return refused("part " + std::to_string(x.number) + " must come first");
-    incoming_ = incoming{x.what.operation, x.attempt, 0, false, x.library};
+    incoming_ = incoming{x.what.operation, x.attempt, 0, false, {}};
   }
   if (x.number < incoming_->next)
     return repeated();
@@ -126,6 +126,7 @@ ownership::outcome ownership::commit_import(const ownership_change& x) {
     return refused("part " + std::to_string(x.number) + " arrived instead of part " + std::to_string(incoming_->next));
   ++incoming_->next;
   incoming_->complete = x.last;
+  incoming_->library = x.library;
   return applied();
 }
 

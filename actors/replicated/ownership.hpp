@@ -36,10 +36,10 @@ struct ownership_change {
   std::uint64_t attempt = 0; ///< Import: a later attempt replaces an earlier, incomplete one.
   std::uint64_t number = 0;  ///< Import: number of the part, from 0.
   std::uint64_t offset = 0;  ///< Import: position of `data`.
-  bytes library;             ///< Import, number 0: the library's own state of the moving keys.
+  bytes library;             ///< Import, last part: the library's own state of the moving keys.
   bytes data;                ///< Import: data exported by the source's state machine.
-  bool last = false;         ///< Import: true for the last part.
-  /// Import and activate: version of the state machine in the map after the fence, so at least that of the source.
+  bool last = false;         ///< Import: true for the last part, which was exported under the fence.
+  /// Import and activate: version of the state machine, at least that of the source at the export.
   std::uint32_t machine_version = 1;
 
   friend bool operator==(const ownership_change&, const ownership_change&) = default;
@@ -70,7 +70,7 @@ public:
     status code = status::success;
     bool is_new = false; ///< True if it has changed the ownership.
     std::string reason;  ///< Explanation for the user; empty on success.
-    bytes library;       ///< Activate: `library` of the import's part 0.
+    bytes library;       ///< Activate: `library` of the import's last part.
   };
 
   outcome commit(const ownership_change& change);
@@ -111,6 +111,11 @@ public:
   /// True if the operation has ended in this partition, with or without success.
   [[nodiscard]] bool has_ended(operation_id operation) const noexcept {
     return operation <= last_over_;
+  }
+
+  /// True if these keys may be exported: no other operation goes on here, and this one has not ended.
+  [[nodiscard]] bool may_export(const moving_state& what) const noexcept {
+    return fence_ ? *fence_ == what : serves_ && !incoming_ && !has_ended(what.operation);
   }
 
   /// Returns the moving keys of the present fence, if any.

@@ -7,22 +7,44 @@
 
 namespace kommander {
 
-replica_choice::replica_choice(const partition_map& map, std::vector<node_id> candidates)
+std::uint64_t replica_sizes::of(partition_id id) const {
+  auto found = bytes.find(id);
+  return found != bytes.end() ? found->second : 0;
+}
+
+bool replica_sizes::fits(node_id id, std::uint64_t size) const {
+  auto found = room.find(id);
+  return found == room.end() || found->second / 2 >= size;
+}
+
+replica_choice::replica_choice(const partition_map& map, std::vector<node_id> candidates, replica_sizes sizes)
   : candidates_{std::move(candidates)},
-    maintenance_{map.roster.in_maintenance()} {
+    maintenance_{map.roster.in_maintenance()},
+    sizes_{std::move(sizes)} {
   for (const auto& member : map.roster.members)
     if (!member.zone.empty())
       zones_.emplace(member.id, member.zone);
+  auto room = std::exchange(sizes_.room, {}); // the measurement includes the present replicas
   for (const auto& partition : map.partitions)
     if (partition.state != partition_state::removed)
-      place({}, partition.placement.replicas);
+      place({}, partition.placement.replicas, sizes_.of(partition.id));
+  if (!sizes_.bytes.empty())
+    sizes_.room = std::move(room);
 }
 
-void replica_choice::place(const std::vector<node_id>& before, const std::vector<node_id>& after) {
-  for (auto id : before)
-    --counts_[id];
-  for (auto id : after)
-    ++counts_[id];
+void replica_choice::place(const std::vector<node_id>& before, const std::vector<node_id>& after, std::uint64_t size) {
+  for (auto id : before) {
+    --shares_[id].replicas;
+    shares_[id].bytes -= size;
+  }
+  for (auto id : after) {
+    ++shares_[id].replicas;
+    shares_[id].bytes += size;
+  }
+  for (auto& [id, room] : sizes_.room) {
+    room += std::ranges::binary_search(before, id) ? size : 0;
+    room -= std::ranges::binary_search(after, id) ? std::min(room, size) : 0;
+  }
 }
 
 /// Returns the number of other `replicas` in the same zone as this node.
@@ -36,21 +58,38 @@ std::size_t replica_choice::crowd(const std::vector<node_id>& replicas, node_id 
   }));
 }
 
-std::size_t replica_choice::load(node_id id) const {
-  auto found = counts_.find(id);
-  return found != counts_.end() ? found->second : 0;
+replica_choice::node_share replica_choice::share_of(node_id id) const {
+  auto found = shares_.find(id);
+  return found != shares_.end() ? found->second : node_share{};
 }
 
-std::vector<node_id> replica_choice::choose(std::size_t count, std::vector<node_id> keep) const {
+std::uint64_t replica_choice::weight(const node_share& share) const {
+  return sizes_.bytes.empty() ? share.replicas : share.bytes + share.replicas * (sizes_.full_bytes / 16);
+}
+
+bool replica_choice::is_tight(node_id id) const {
+  return !sizes_.fits(id, sizes_.full_bytes / 2);
+}
+
+/// A node that takes a replica stays far from `is_tight`, so it does not give the replica back.
+bool replica_choice::takes(node_id id, std::uint64_t size) const {
+  return sizes_.fits(id, size + sizes_.full_bytes);
+}
+
+std::vector<node_id> replica_choice::choose(std::size_t count, std::vector<node_id> keep, std::uint64_t size) const {
   auto is_last = [&](node_id x) { return std::ranges::binary_search(maintenance_, x); };
-  auto rank = [&](node_id x) { return std::tuple{is_last(x), crowd(keep, x), load(x), x}; };
-  auto less = [&](node_id x, node_id y) { return rank(x) < rank(y); };
+  auto rank_to_stay = [&](node_id x) {
+    return std::tuple{is_last(x), crowd(keep, x), is_tight(x), weight(share_of(x)), x};
+  };
+  auto rank_to_come = [&](node_id x) {
+    return std::tuple{is_last(x), !sizes_.fits(x, size), crowd(keep, x), !takes(x, size), weight(share_of(x)), x};
+  };
   while (keep.size() > count)
-    keep.erase(std::ranges::max_element(keep, less));
+    keep.erase(std::ranges::max_element(keep, {}, rank_to_stay));
   auto left = candidates_;
   std::erase_if(left, [&](node_id x) { return std::ranges::find(keep, x) != keep.end(); });
   while (keep.size() < count && !left.empty()) {
-    auto best = std::ranges::min_element(left, less);
+    auto best = std::ranges::min_element(left, {}, rank_to_come);
     keep.push_back(*best);
     left.erase(best);
   }
@@ -58,18 +97,21 @@ std::vector<node_id> replica_choice::choose(std::size_t count, std::vector<node_
   return keep;
 }
 
-std::vector<node_id> replica_choice::improve(const std::vector<node_id>& replicas) const {
-  auto difference = [](std::size_t x, std::size_t y) { return static_cast<long long>(x) - static_cast<long long>(y); };
+std::vector<node_id> replica_choice::improve(const std::vector<node_id>& replicas, std::uint64_t size) const {
+  auto difference = [](std::uint64_t x, std::uint64_t y) { return static_cast<long long>(x - y); };
+  auto moved = weight({1, size});
   std::vector<node_id> result;
-  // By zones, then by replicas per node. A move that only reverses a difference of one gains nothing.
-  std::pair<long long, long long> best{0, 1};
+  std::tuple<long long, bool, long long> best{0, false, 0}; // by zones, then by room, then by weight
   for (auto from : replicas) {
     auto rest = replicas;
     std::erase(rest, from);
+    // A move that only reverses a difference gains nothing. The margin also keeps sizes that vary from moving replicas.
+    auto needed = moved + std::max(moved / 2, share_of(from).bytes / 20);
     for (auto to : candidates_) {
-      if (std::ranges::find(replicas, to) != replicas.end())
+      if (std::ranges::find(replicas, to) != replicas.end() || !takes(to, size))
         continue;
-      std::pair gain{difference(crowd(replicas, from), crowd(rest, to)), difference(load(from), load(to))};
+      std::tuple gain{difference(crowd(replicas, from), crowd(rest, to)), is_tight(from),
+                      difference(weight(share_of(from)), weight(share_of(to)) + needed)};
       if (gain <= best)
         continue;
       best = gain;

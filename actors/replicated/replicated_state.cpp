@@ -11,7 +11,7 @@ namespace kommander {
 
 namespace {
 
-/// Maximum size of sessions and results in a split or merge. The first part also has decisions and data, in 5 MiB.
+/// Maximum size of sessions and results in a split or merge. The last part also has decisions and data, in 5 MiB.
 constexpr std::size_t moved_sessions_bytes_max = std::size_t{3} << 20;
 
 /// Returns the answer to a request that is not applied.
@@ -175,6 +175,19 @@ replicated_state::effect replicated_state::commit_ownership(entry&& x, const own
   if (change.step == ownership_step::import || (is_forgotten && !change.without_data))
     return {std::move(x), std::nullopt};
   return {};
+}
+
+std::optional<served_keys> replicated_state::readable(partition_id self, log_index applied) const noexcept {
+  auto keys = ownership_.served();
+  for (const auto* move = moves_.from(applied + 1); keys && move != nullptr; move = moves_.from(move->index + 1)) {
+    if (move->what.target != self)
+      continue;
+    if (!move->what.all || (keys->range && !keys->range->overlaps(move->owned_before))) // a split, or nothing is left
+      return std::nullopt;
+    if (auto& range = keys->range)
+      range = {std::max(range->first, move->owned_before.first), std::min(range->last, move->owned_before.last)};
+  }
+  return keys;
 }
 
 void replicated_state::begin_restored_log(log_index index) noexcept {

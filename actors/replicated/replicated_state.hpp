@@ -157,6 +157,10 @@ public:
     return ownership_;
   }
 
+  /// Returns the served keys, without those that have arrived after the entry `applied`: a state machine at that entry
+  /// lacks their data. Unset: none.
+  [[nodiscard]] std::optional<served_keys> readable(partition_id self, log_index applied) const noexcept;
+
   /// Returns the map in partition 0; in other partitions it is empty.
   [[nodiscard]] const map_state& map() const noexcept {
     return map_;

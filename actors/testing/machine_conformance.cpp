@@ -304,6 +304,33 @@ void keys_move(const fixture& with) {
   expect(one.state(second) == before, "the target has lost data when the source deleted them");
 }
 
+/// Entries arrive between the parts, also after the state machine has said that little remains.
+void keys_move_under_writes(const fixture& with) {
+  subject one{with, 1};
+  if (!one.machine().divisible || !one.open(first).exports_under_writes)
+    return;
+  one.open(second);
+  auto written = with.entries / 3;
+  one.apply(1, written);
+  auto write_until = [&](std::uint64_t last) { one.apply(std::exchange(written, last) + 1, last); };
+  export_range next{{operation_id{5}, first, second, true, hash_range{}, false}, 2, {}, 64, {}, false};
+  import_range part{next.what, {}, 0, {}};
+  while (!part.last) {
+    auto chunk = one.ask<state_chunk>(one.machine().divisible, next);
+    part = {next.what, part.index + 1, part.offset + part.data.size(), chunk.data, chunk.last && next.fenced};
+    expect(part.last || !chunk.cursor.empty(), "a part has an empty cursor, but only the last one under the fence may");
+    expect(part.index.value() <= 1'000'000, "the export does not end after the last entry");
+    auto stored = one.ask<import_result>(one.machine().divisible, part);
+    expect(stored.ok, "a moved part was refused: " + stored.reason);
+    next.cursor = chunk.cursor;
+    next.fenced = next.fenced || chunk.last;
+    write_until(next.fenced ? with.entries : std::min(written + 1, with.entries * 2 / 3));
+  }
+  caf::anon_send(one.machine().full, end_export{first, 2});
+  expect(one.state(second) == one.state(),
+         "the target lacks changes or removals that entries have made during the export");
+}
+
 /// The first range has one key hash, which no key of a test is likely to have. The others are the rest, in halves.
 void only_the_keys_of_a_range_move(const fixture& with) {
   subject one{with, 1};
@@ -400,6 +427,7 @@ std::vector<machine_conformance_case> machine_conformance_cases() {
     make_case("an aborted import has no effect", an_aborted_import_has_no_effect),
     make_case("a dropped partition leaves no data", a_dropped_partition_leaves_no_data),
     make_case("keys move to another partition and back", keys_move),
+    make_case("keys move while entries change them", keys_move_under_writes),
     make_case("only the keys of a range move", only_the_keys_of_a_range_move),
     make_case("an entry changes only the data of its own key", entries_change_only_their_keys),
   };

@@ -30,6 +30,8 @@ disk_facts judge_room(const wal_space& log, bool log_waits, std::span<const wal_
   auto is_full = [&](const char* owner, const wal_space& space) {
     auto reserve = std::min(reserve_bytes, space.disk_bytes / 10);
     auto needed = before == disk_level::full ? reserve + reserve / 4 : reserve;
+    if (space.disk_bytes != 0)
+      facts.room_bytes = std::min(facts.room_bytes, space.room_bytes - std::min(space.room_bytes, 2 * reserve));
     if (space.room_bytes < 2 * reserve)
       facts.level = std::max(facts.level, disk_level::low);
     if (space.room_bytes >= needed)

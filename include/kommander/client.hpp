@@ -28,7 +28,9 @@ struct client_node {
 };
 
 struct client_config {
-  std::vector<client_node> nodes; ///< At least one node. The client finds the others, if they have a client port.
+  /// At least one node. With an address among them, the client finds the others that have a client port. With only nodes of
+  /// this process it opens no connection, and these nodes forward its requests.
+  std::vector<client_node> nodes;
   std::size_t in_flight_max = 64; ///< Maximum unanswered requests per partition, 1 to 64: sessions remember 64 answers.
   std::size_t open_requests_max = 4096;               ///< Maximum unanswered requests; further ones are refused.
   std::size_t open_bytes_max = std::size_t{64} << 20; ///< The same limit in bytes.
@@ -44,9 +46,9 @@ struct client_config {
 /// Appends entries to the log of the partition that owns `key`: exactly once, even if nodes fail or keys move. Several
 /// payloads form one proposal. Concurrent writes may be applied in any order: wait for an answer if order matters.
 struct client_write {
-  std::string key;                           ///< Key; its `route_key` selects the partition.
-  std::string type;                          ///< As in `propose`.
-  payload_list payloads;                     ///< As in `propose`.
+  request_key key;       ///< Key, as a text or a hash; it selects the partition. Without one: `invalid_argument`.
+  std::string type;      ///< As in `propose`.
+  payload_list payloads; ///< As in `propose`.
   std::chrono::milliseconds timeout{10'000}; ///< Time after which the write is answered in any case.
   hlc_timestamp not_before = {};             ///< As in `propose`.
 };
@@ -66,7 +68,7 @@ struct client_write_result {
 /// Asks for permission to read the state machine of the partition that owns `key`; see `read_barrier`. With policy
 /// `follower` or `local`, a node of this process answers if there is one.
 struct client_read {
-  std::string key;                           ///< Key; its `route_key` selects the partition.
+  request_key key; ///< Key, as a text or a hash; it selects the partition. Without one: `invalid_argument`.
   read_policy policy = read_policy::leader;  ///< Replicas that may answer.
   std::chrono::milliseconds timeout{10'000}; ///< Time after which the request is answered in any case.
 };
@@ -79,8 +81,8 @@ struct client_read_result {
 
 /// Asks the state machine of the partition that owns `key`; see `query`.
 struct client_query {
-  std::string key;                           ///< Key; its `route_key` selects the partition.
-  bytes payload;                             ///< As in `query`.
+  request_key key; ///< Key, as a text or a hash; it selects the partition. Without one: `invalid_argument`.
+  bytes payload;   ///< As in `query`.
   read_policy policy = read_policy::leader;  ///< Replicas that may answer.
   std::chrono::milliseconds timeout{10'000}; ///< Time after which the request is answered in any case.
 };
@@ -142,6 +144,40 @@ struct entries_seen {};
 struct follow_ended {
   status code = status::errored;
   std::string reason; ///< Explanation for the user.
+  bytes needed =
+    {}; ///< With `snapshot_required`: each position that does not cover this one is too old as well. Empty: unknown.
+};
+
+/// Position of a feed by keys, for applications that serve many readers from one feed. Positions compare key by key.
+class feed_position {
+public:
+  /// Parses `followed_entries::position`. `invalid_argument`: it is damaged, or includes a partition that owns no keys.
+  static result<feed_position> parse(const bytes& position);
+
+  /// Returns the value for `follow_options::position`.
+  [[nodiscard]] bytes encoded() const;
+
+  /// False if a position belongs to another cluster, or to the time before a restore. The functions below need true.
+  [[nodiscard]] bool is_comparable(const feed_position& other) const noexcept;
+
+  /// True if this position is not before `other` for any of the `keys` that both have.
+  [[nodiscard]] bool covers(const feed_position& other, hash_range keys = {}) const noexcept;
+
+  /// True if this position is after an entry with a key. `message`: position of the message that has brought the entry.
+  [[nodiscard]] bool is_after(partition_id partition, log_index index, std::uint32_t key_hash,
+                              const feed_position& message) const noexcept;
+
+  /// Return a position with the keys of both, which has the earlier or the later place of each key.
+  [[nodiscard]] feed_position earliest(const feed_position& other) const;
+  [[nodiscard]] feed_position latest(const feed_position& other) const;
+
+  /// Returns the small part that has the place of this key. It may include other keys of the same partition.
+  [[nodiscard]] feed_position around(std::uint32_t key_hash) const;
+
+private:
+  explicit feed_position(std::vector<log_cursor> cursors) : cursors_{std::move(cursors)} {}
+
+  std::vector<log_cursor> cursors_;
 };
 
 /// Actor that receives the entries of a feed.

@@ -83,6 +83,8 @@ struct compaction_settings {
   std::uint64_t log_tail_bytes_max = std::uint64_t{256} << 20;
   std::uint64_t node_tail_bytes_max = std::uint64_t{1} << 30;
   std::chrono::milliseconds log_tail_grace{300'000};
+  std::uint64_t history_bytes_max = 0;
+  std::uint64_t node_history_bytes_max = std::uint64_t{1} << 30;
 };
 
 /// Settings of a partition's actor.

@@ -90,6 +90,15 @@ struct partition_load {
   bool machine_stalled = false;
 };
 
+/// Facts for automatic splits and merges, besides the size. Only the leader of a partition reports them.
+struct split_basis {
+  generation current;     ///< Generation that the size and the middle describe. 0: none, so they decide nothing.
+  state_middle middle;    ///< As the state machine reports it.
+  bool divisible = false; ///< True if the state machine is a `divisible_state_machine`.
+
+  friend bool operator==(const split_basis&, const split_basis&) = default;
+};
+
 struct partition_status {
   partition_id partition;
   raft_role role = raft_role::follower;
@@ -129,6 +138,7 @@ struct partition_status {
     {};                              ///< During a joint configuration: the old voters, which also need a majority.
   std::uint32_t machine_version = 0; ///< Version of the state machine in effect after `applied`. 0: not known.
   bool reseeding = false;            ///< True while the replica waits for the leader's state; see `reseed`.
+  split_basis basis = {};            ///< Belongs to `state_bytes`.
 };
 
 /// Quiescent replica without a problem: it has applied all entries.
@@ -138,6 +148,14 @@ struct resting_replica {
   std::uint64_t log_bytes = 0;       ///< As in `partition_status`.
   std::uint64_t state_bytes = 0;     ///< As in `partition_status`.
   std::uint32_t machine_version = 0; ///< As in `partition_status`.
+  split_basis basis = {};            ///< As in `partition_status`.
+};
+
+/// Automatic split or merge that is due, and does not take place; see `split_bytes`.
+struct blocked_resize {
+  partition_id partition;
+  std::string text;   ///< The problem and its cause, as the end of a sentence that begins with the partition.
+  std::string remedy; ///< The next step, for the user.
 };
 
 /// A worker that has failed within the last seconds, does not start, or does not answer; see `spawn_on_leader`.
@@ -184,6 +202,10 @@ struct node_status {
   std::vector<worker_problem> worker_problems = {}; ///< Problems of the workers on this node; at most 64.
   std::uint32_t machine_version = 0;                ///< Version of this node's state machine.
   std::uint32_t cluster_machine_version = 0; ///< `partition_map::machine_version` on this node. 0: it has no map yet.
+  /// Free space above twice `disk_reserve_bytes`, on the fullest disk of the log and the state machines. Maximum: unknown.
+  std::uint64_t room_bytes = UINT64_MAX;
+  std::vector<blocked_resize> blocked_resizes = {}; ///< At most 64. Only the leader of partition 0 reports them.
+  std::string machine_name = {};                    ///< `machine_handle::name` of this node's state machine.
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
@@ -214,6 +236,7 @@ enum class finding_code : std::uint8_t {
   operation_stalled,      ///< A change of partitions, replicas or members has not advanced for 30 s.
   compaction_stalled,     ///< A due compaction has not advanced for 30 s.
   worker_failing,         ///< A worker of the application has crashed, does not start, or does not answer.
+  resize_blocked,         ///< An automatic split or merge is due, and does not take place.
   disk_near_limit,        ///< 80 % of a disk are used.
   sessions_near_limit,    ///< 80 % of a partition's sessions are in use.
   descriptors_near_limit, ///< 80 % of a process's file descriptors are open.
@@ -262,6 +285,7 @@ std::string_view to_string(member_health x) noexcept;
 struct member_diagnosis {
   node_id node;
   member_health health = member_health::down;
+  std::uint64_t room_bytes = UINT64_MAX; ///< As in `node_status`.
 };
 
 /// State of a partition, the worst last.
@@ -288,6 +312,8 @@ struct partition_diagnosis {
   node_id leader;              ///< 0: none.
   std::vector<node_id> voters; ///< Ascending.
   std::string obstacle;        ///< Why the replica on the asked node cannot serve. Empty: it can, or the node has none.
+  std::uint64_t state_bytes = 0; ///< Size of the leader's state. Without a leader: the largest one. 0: not reported.
+  split_basis basis = {};        ///< As the leader reports it.
 };
 
 /// Answer to the question whether each partition keeps a caught-up majority without some nodes.

@@ -134,7 +134,7 @@ struct release {
 /// Returns the partition map that this node knows.
 struct get_partition_map {};
 
-enum class map_change : std::uint8_t { create, remove, split, merge, cancel, await, replicate, prefer };
+enum class map_change : std::uint8_t { create, remove, split, merge, cancel, await, replicate, prefer, pause };
 
 /// Changes the partition map, through any node. The requests and functions below convert to this general form.
 /// The answer follows when the change is complete,
@@ -205,6 +205,10 @@ struct merge_partitions {
 
   operator change_partitions() const; // NOLINT: implicit on purpose
 };
+
+/// Holds back automatic splits and merges for `resizing_pause`, for example during a backup. Repeat it for a longer pause. An
+/// operation that has begun continues.
+change_partitions pause_resizing();
 
 /// Deletes a partition that has lost a majority of its disks for good, so that it cannot agree to its removal. Its last
 /// writes may be acknowledged and deleted at the same time, so use `remove_partition` while it has a leader. Operations

@@ -40,9 +40,18 @@ struct hash_range {
 /// Returns "[first, last]".
 std::string to_string(const hash_range& x);
 
+/// Place at which a split would halve the data of a partition, or comes closest to that. If one key hash has all data,
+/// name that hash, with nothing below it.
+struct state_middle {
+  std::uint32_t key_hash = any_key; ///< First key hash of the upper part. `any_key`: not told.
+  std::uint64_t bytes_below = 0;    ///< Size of the data with lower key hashes.
+
+  friend bool operator==(const state_middle&, const state_middle&) = default;
+};
+
 enum class partition_state : std::uint8_t {
   active = 0,    ///< Serves requests.
-  splitting = 1, ///< A part of its keys moves to another partition. It serves the rest.
+  splitting = 1, ///< A part of its keys moves to another partition. It serves them until the phase `fencing`.
   draining = 2,  ///< All its data move to another partition, or it is being removed.
   receiving = 3, ///< Created by a split, and owns no data yet.
   removed = 4,   ///< Deleted permanently. Its id is not used again.
@@ -112,6 +121,8 @@ struct partition_info {
   partition_placement placement;                   ///< Nodes with a replica.
   leader_preference preferred = {};                ///< Preferred leader. Not set: as in the whole cluster.
   std::uint32_t initial_machine_version = 1;       ///< `partition_map::machine_version` at the creation.
+  /// True if an automatic split has made the lower end of `range`. An automatic merge removes only such boundaries.
+  bool automatic_boundary = false;
 
   friend bool operator==(const partition_info&, const partition_info&) = default;
 };
@@ -136,8 +147,8 @@ struct moving_state {
 
 /// Progress of an operation. Each step is an entry of partition 0, so its next leader can continue.
 enum class operation_phase : std::uint8_t {
-  fencing = 0,      ///< The source stops writes to the moving keys. Can be cancelled.
-  copying = 1,      ///< The state of the moving keys is copied. Can be cancelled.
+  copying = 0,      ///< The data are copied while the source still takes writes. Can be cancelled.
+  fencing = 1,      ///< Requests for the moving keys wait, and the rest of the data is copied. Can be cancelled.
   committed = 2,    ///< Final: the map has changed. The target starts to serve, the source deletes the data.
   rolling_back = 3, ///< The source serves the keys again, and the target deletes the copy.
   done = 4,         ///< Completed.
@@ -156,7 +167,7 @@ constexpr bool is_over(operation_phase x) noexcept {
 struct operation_info {
   operation_id id;
   operation_kind kind = operation_kind::create;
-  operation_phase phase = operation_phase::fencing;
+  operation_phase phase = operation_phase::copying;
   partition_id source; ///< Previous owner of the keys. Create: the new partition.
   partition_id target; ///< New owner of the keys.
   bool routed =
@@ -166,6 +177,7 @@ struct operation_info {
   generation source_generation;        ///< Generation of the source in the current step.
   generation target_generation;        ///< Generation of the target in the current step.
   std::string reason;                  ///< Cause of a rollback, for the user.
+  bool automatic = false;              ///< True if the cluster has begun it by itself; see `split_bytes`.
 
   friend bool operator==(const operation_info&, const operation_info&) = default;
 };
@@ -268,6 +280,9 @@ struct stalled_work {
   std::string cause;                        ///< One sentence that names the work and the cause, for the user.
 };
 
+/// Time for which `pause_resizing` holds back automatic splits and merges, and moves of replicas for balance.
+inline constexpr std::chrono::seconds resizing_pause{20};
+
 /// Version of the partition map.
 struct partition_map {
   map_version version;                    ///< 0: this node does not know the map yet.
@@ -282,6 +297,7 @@ struct partition_map {
   std::uint8_t format = 1;
   /// Newest version of the state machine that all members have. It never falls. Each partition follows with an entry.
   std::uint32_t machine_version = 1;
+  map_version paused = {}; ///< Version with the last `pause_resizing`. 0: none since the last automatic operation.
 
   /// Returns null if there never was a partition with this id. The map also forgets a removed partition with an id
   /// below `next_id`, when none of `operations` names it.

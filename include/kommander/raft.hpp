@@ -165,7 +165,7 @@ struct raft_parts {
   /// name the first members in `bootstrap`. Contacts without an id are ignored.
   discovery_ptr discovery = {};
   std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
-  std::vector<http_route> http_routes = {};   ///< Routes of the application. They need the setting `http_port`.
+  std::vector<http_route> http_routes = {};   ///< Routes of the application. Unused without the setting `http_port`.
 };
 
 /// Starts a node. The log and the port are open when it returns. An error names the invalid setting, data directory or
@@ -179,7 +179,7 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
 result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& config, raft_parts parts,
                               state_machine_factory machines);
 
-/// The same with the usual parts: a log in `data_dir`, the transport over TCP, and the members in the settings
+/// The same with the usual parts: a log in `log_folder_of(data_dir)`, the transport over TCP, and the members in the settings
 /// `initial_members` or `join`. The node's own entry there gives its address, unless `host` and `port` are set.
 /// `listeners`, for example from `listen`, are subscribed before the node starts.
 result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
@@ -248,6 +248,8 @@ struct recovery_report {
   std::vector<std::string>
     audit; ///< Records of all recoveries of this log, the oldest first. Each record has several lines of text.
   std::vector<node_info> members; ///< Members of the cluster with their names, as far as the log has them.
+  /// `machine_handle::name` that the log belongs to. Unset: any, because the node has not taken part in a cluster yet.
+  std::optional<std::string> machine_name = {};
 };
 
 /// Parameters of `recover_offline`.
@@ -324,11 +326,14 @@ struct backup_report {
   partition_map map;                        ///< Partitions and members at this time.
   std::vector<backup_partition> partitions; ///< Ascending by id, from partition 0.
   std::vector<std::string> warnings;        ///< Warnings for the user, one sentence each.
+  std::string machine_name = {};            ///< `machine_handle::name` of the cluster. A restored log accepts no other.
 };
 
 /// Completes a folder with the files of all partitions: checks them, syncs them, and writes the manifest. Refused if a
 /// file is missing or damaged, or if an operation was moving keys at `milliseconds`: take the backup again.
-result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds);
+/// `machine_name`: `node_status::machine_name` of the cluster's nodes.
+result<backup_report> seal_backup(const std::string& folder, std::uint64_t milliseconds,
+                                  const std::string& machine_name = {});
 
 /// Checks a folder: the manifest, the length and digest of each file, all entries, and the partition map. An error names
 /// the damaged file.

@@ -44,14 +44,6 @@ struct apply_stop {
   std::exception_ptr thrown;
 };
 
-/// Place at which a split would halve the data of a partition, or comes closest to that.
-struct state_middle {
-  std::uint32_t key_hash = any_key; ///< First key hash of the upper part. `any_key`: not told.
-  std::uint64_t bytes_below = 0;    ///< Size of the data with lower key hashes.
-
-  friend bool operator==(const state_middle&, const state_middle&) = default;
-};
-
 /// Answer to entries. Each refusal also becomes a `replication_error` event, and delivery continues.
 struct applied {
   /// The state up to this entry survives a crash, so the log may be compacted up to here. 0: no news. A state machine
@@ -149,7 +141,7 @@ struct durable_state {
   std::optional<stored_results> results = {};
   state_middle middle = {}; ///< As in `applied`.
   /// True if `export_range` works while the keys still change; see `export_range::fenced`. False: writes to the moving keys wait
-  /// for the whole copy.
+  /// for the whole copy. Also report `state_bytes`, which limits the size of a copy without a fence.
   bool exports_under_writes = false;
 };
 
@@ -237,7 +229,8 @@ struct export_range {
   duration steady_time = {}; ///< Steady time of the source. Export each deadline as its distance from this time.
   /// False, only with `durable_state::exports_under_writes`: entries still change these keys. Later parts of the session must then
   /// also carry each change and removal of data that earlier parts had. Each part has a cursor, and `last` only means that little
-  /// remains. The library then fences the keys, and continues the session until the next `last`.
+  /// remains. The library then fences the keys, and continues the session until the next `last` with `fenced`. The fence
+  /// may also come earlier or later. Keep parts with changes within `bytes_max`, too.
   bool fenced = true;
 };
 
@@ -325,7 +318,8 @@ struct machine_handle {
   /// Newest version of the rules that this machine can apply, at least 1. All machines of a node have the same one. The
   /// cluster uses a version when all members have it, and then refuses older nodes.
   std::uint32_t version = 1;
-  /// Name of the application's rules, up to 64 bytes. Nodes with different names refuse each other, and a log stays with its first name.
+  /// Name of the application's rules, up to 64 bytes; the same for all machines of a node. Nodes with different names refuse
+  /// each other. A log and its backups stay with their first name, also if that is empty.
   std::string name = {};
 
 private:

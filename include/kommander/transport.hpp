@@ -81,6 +81,9 @@ struct known_start {
 /// Highest known start of each peer.
 using known_starts = std::map<node_id, known_start>;
 
+/// Maximum length of `machine_handle::name`.
+inline constexpr std::size_t machine_name_bytes_max = 64;
+
 /// Identity that a node shows at the beginning of each connection, in addition to its name.
 struct node_card {
   node_id node;              ///< With the number of its disk. 0: the node has no such number.
@@ -93,6 +96,7 @@ struct node_card {
   std::uint8_t format = 1; ///< Newest format of messages and records that the node's release reads.
   known_starts known = {}; ///< Starts of the node's peers. A link shows the card again when one of them restarts.
   std::uint32_t machine_version = 1; ///< Version of the node's state machine.
+  std::string machine_name = {};     ///< Its `machine_handle::name`.
 
   friend bool operator==(const node_card&, const node_card&) = default;
 };

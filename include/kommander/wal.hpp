@@ -232,6 +232,10 @@ wal_factory wal_by_name(const std::string& name, std::string path);
 /// damaged log, and for a directory that cannot be read.
 bool may_hold_log(const std::string& path);
 
+/// Returns the folder of the log in a node's data directory: `data_dir/log`. It may be a link to another disk. Creates
+/// nothing. Errors: an empty path, a link without a target, and a `data_dir` that is itself the folder of a log.
+result<std::string> log_folder_of(const std::string& data_dir);
+
 /// Content of a log in memory. It outlives the `wal` objects that use it, so a test can restart a node.
 class memory_wal_store;
 

@@ -23,6 +23,8 @@ void fields(Codec& codec, introduction& content) {
   codec.list(card.renewals);
   codec(card.format, card.machine_version);
   codec.list(card.known);
+  codec(card.machine_name);
+  codec.require(card.machine_name.size() <= machine_name_bytes_max);
   codec.require(!address.host.empty() && address.host.size() <= host_bytes_max && address.port != 0);
 }
 

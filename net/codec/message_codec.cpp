@@ -40,7 +40,7 @@ void fields(Codec& codec, append_request& request) {
 
 template <class Codec>
 void fields(Codec& codec, append_reply& reply) {
-  codec.flags(reply.rejected, reply.saturated);
+  codec.flags(reply.rejected, reply.saturated, reply.awaits_commit);
   codec.require(reply.rejected || !reply.saturated);
   codec(reply.index);
   if (reply.rejected)

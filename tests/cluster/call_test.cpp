@@ -9,6 +9,7 @@
 #include <caf/io/all.hpp>
 
 #include "kommander/kommander.hpp"
+#include "tests/support/eventually.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/unit/net/raw_socket.hpp"
 
@@ -121,6 +122,19 @@ CAF_TEST(each request is answered once and keeps the error of its receiver) {
   });
   CAF_CHECK_EQUAL(counted.get_future().get(), 1);
   caf::anon_send_exit(echo, caf::exit_reason::user_shutdown);
+}
+
+CAF_TEST(a finished call leaves no memory at its receiver) {
+  auto caller = std::make_shared<caf::actor_addr>();
+  auto echo = system.spawn([caller](caf::event_based_actor* self) -> caf::behavior {
+    return {[self, caller](const get_metrics&) {
+      *caller = self->current_sender()->address();
+      return node_metrics{};
+    }};
+  });
+  CAF_REQUIRE(call_unchecked(echo, get_metrics{}));
+  CAF_CHECK(
+    kommander::test::eventually([&] { return caf::actor_cast<caf::actor_control_block*>(*caller)->weak_refs == 1; }));
 }
 
 CAF_TEST(functions that wait for actors are refused on the threads that all actors share) {

@@ -39,14 +39,18 @@ class chaos {
 public:
   explicit chaos(std::uint64_t seed)
     : random_{seed * 7919},
-      x_{{.partitions = 2, .seed = seed, .adjust = [](raft_config& config) {
-            config.proposal_timeout = 1s;
-            config.compact_every_operations = 40;
-            config.log_tail_bytes_max = 0;
-            config.max_entries_per_compaction = 15;
-            config.snapshot_chunk_bytes = 200;
-            config.snapshot_step_timeout = 2s;
-          }}} {
+      x_{{.partitions = 2,
+          .seed = seed,
+          .adjust =
+            [](raft_config& config) {
+              config.proposal_timeout = 1s;
+              config.compact_every_operations = 40;
+              config.log_tail_bytes_max = 0;
+              config.max_entries_per_compaction = 15;
+              config.snapshot_chunk_bytes = 100;
+              config.snapshot_step_timeout = 2s;
+            }},
+         seed % 3 == 0 ? keyed_cluster::divisible : keyed_cluster::divisible_under_writes} {
     x_.watch_maps([this](const partition_map& y) {
       if (auto flaw = flaw_of(y); !flaw.empty())
         flaws_.push_back(std::move(flaw));

@@ -88,6 +88,13 @@ testing::cluster_options short_logs() {
   }};
 }
 
+testing::cluster_options with_history(std::uint64_t bytes_max) {
+  return {.adjust = [bytes_max](raft_config& config) {
+    short_logs().adjust(config);
+    config.history_bytes_max = bytes_max;
+  }};
+}
+
 void fill(keyed_cluster& x, const std::string& key, int count) {
   for (auto number = 0; number < count; ++number)
     x.put(key, "w" + std::to_string(number));
@@ -214,7 +221,7 @@ CAF_TEST(retained entries stay readable from any node and after a restart) {
 
 CAF_TEST(a merge ends only the feeds that have not read its source) {
   for (auto application_moves_data : {false, true}) {
-    keyed_cluster x{{.partitions = 2}};
+    keyed_cluster x{{.partitions = 2}, application_moves_data ? keyed_cluster::indivisible : keyed_cluster::divisible};
     auto high = key_in(true);
     test_feed live{x, x.node(1), {.key = high}};
     live.await_start();
@@ -409,6 +416,88 @@ CAF_TEST(wrong options and positions of other clusters are refused) {
     has(test_feed{other, other.node(1), {.position = good.heard->position}}.await_end().reason, "another cluster"));
 }
 
+CAF_TEST(a leader tells a commit at once only to the followers that feeds read) {
+  keyed_cluster x{
+    {.adjust = [](raft_config& config) { config.enable_quiescence = false; }}}; // a wake-up has heartbeats
+  auto leader = x.leader_of(one), watched = next_node(leader);
+  auto beats = std::make_shared<std::map<std::size_t, int>>();
+  x.network->lose([beats](const raft_message& message) {
+    if (message.partition == one && std::holds_alternative<heartbeat>(message.body))
+      ++(*beats)[without_disk(message.to).value()];
+    return false;
+  });
+  auto write = [&](const std::string& text) { // no time passes, so each heartbeat is such a notice
+    x.scheduler.run_for(30ms);
+    x.scheduler.settle();
+    beats->clear();
+    x.crowd(leader, 1, word("a", text));
+    return *beats;
+  };
+  CAF_CHECK(write("0").empty());
+  x.scheduler.run_for(1s);
+  {
+    test_feed feed{x, x.node(watched)};
+    feed.await_start();
+    for (std::size_t count = 1; count <= 5; ++count) {
+      CAF_CHECK((write("1") == std::map<std::size_t, int>{{watched, 1}}));
+      CAF_CHECK_EQUAL(feed.heard->entries.size(), count);
+    }
+  }
+  x.scheduler.run_for(30s);
+  CAF_CHECK(write("2").empty());
+}
+
+CAF_TEST(a feed returns within the history after compactions and a restart) {
+  keyed_cluster x{with_history(20'000)};
+  auto position_now = [&] {
+    test_feed feed{x, x.node(1)};
+    feed.await_start();
+    return feed.heard->position;
+  };
+  auto old = position_now();
+  fill(x, "a", 600);
+  x.scheduler.run_for(20s);
+  auto recent = position_now();
+  x.scheduler.run_for(20s);
+  fill(x, "b", 100);
+  x.restart_all();
+  fill(x, "b", 50);
+  for (auto number : x.up()) {
+    auto replica = x.status_of(number);
+    CAF_CHECK(replica.first > log_index{400} && replica.compaction == compaction_obstacle::none);
+  }
+  test_feed returned{x, x.node(2), {.position = recent}};
+  CAF_CHECK(!returned.text_after(150).empty() && returned.heard->entries.size() == 150);
+  auto end = test_feed{x, x.node(2), {.position = old}}.await_end();
+  auto needed = feed_position::parse(end.needed).value();
+  CAF_CHECK(feed_position::parse(recent)->covers(needed) && !feed_position::parse(old)->covers(needed));
+}
+
+CAF_TEST(with history the source of a merge waits a minute for a feed that returns) {
+  for (auto away : {50s, 70s}) {
+    auto options = with_history(20'000);
+    options.partitions = 2;
+    keyed_cluster x{options};
+    auto high = key_in(true);
+    bytes position;
+    {
+      test_feed first{x, x.node(1)};
+      first.await_start();
+      position = first.heard->position;
+    }
+    x.scheduler.run_for(2min);
+    x.put(high, "1");
+    change_surely(x, merge_partitions{one, two});
+    x.put(high, "2");
+    x.scheduler.run_for(away);
+    test_feed second{x, x.node(2), {.position = position}};
+    auto text = second.text_after(2);
+    CAF_CHECK(away == 50s ? text == high + "=1 " + high + "=2 " : has(text, "has deleted the log of partition 2"));
+    for (auto number : x.up())
+      x.wait_until([&] { return !x.disks.at(number - 1)->states.contains(two); }, "the source is deleted", 2min);
+  }
+}
+
 // -- all faults -------------------------------------------------------------------------------------------------------
 
 namespace {
@@ -430,11 +519,12 @@ struct totals {
 /// Every third seed has neither merges nor compactions, so it must lose nothing.
 class following_chaos {
 public:
-  explicit following_chaos(std::uint64_t seed)
+  following_chaos(std::uint64_t seed, std::uint64_t history)
     : merges_{seed % 3 != 0},
       compacts_{seed % 3 == 2},
       random_{seed * 7919},
-      x_{{.partitions = 2, .seed = seed, .adjust = [this](raft_config& config) {
+      x_{{.partitions = 2, .seed = seed, .adjust = [this, history](raft_config& config) {
+            config.history_bytes_max = history;
             config.proposal_timeout = 1s;
             config.compact_every_operations = compacts_ ? 150 : 1'000'000;
             config.max_entries_per_compaction = 30;
@@ -494,6 +584,7 @@ private:
   void collect(reader& each) {
     auto heard = std::exchange(each.feed, nullptr)->heard;
     each.runs.back().insert(each.runs.back().end(), heard->entries.begin(), heard->entries.end());
+    cluster::require(!heard->has_receded, "the positions of a feed do not ascend");
     each.position = heard->position.empty() ? each.position : heard->position;
     if (!heard->end || heard->end->code == status::stopping)
       return;
@@ -609,19 +700,17 @@ private:
   std::uint64_t last_word_ = 0;
 };
 
-} // namespace
-
 /// KOMMANDER_FOLLOWING_SEEDS and KOMMANDER_FOLLOWING_FIRST in the environment select more seeds.
-CAF_TEST(feeds get what the state machines have applied under all faults) {
+totals run_seeds(std::uint64_t count, std::uint64_t history) {
   auto number = [](const char* name, std::uint64_t otherwise) {
     const auto* text = std::getenv(name);
     return text != nullptr ? std::strtoull(text, nullptr, 10) : otherwise;
   };
   auto first = number("KOMMANDER_FOLLOWING_FIRST", 1);
   totals sum;
-  for (auto seed = first; seed < first + number("KOMMANDER_FOLLOWING_SEEDS", 12); ++seed) {
+  for (auto seed = first; seed < first + number("KOMMANDER_FOLLOWING_SEEDS", count); ++seed) {
     try {
-      following_chaos{seed}.run(sum);
+      following_chaos{seed, history}.run(sum);
     } catch (const testing::cluster_failure& e) {
       CAF_ERROR("seed " << seed << ": " << e.what());
     }
@@ -629,4 +718,15 @@ CAF_TEST(feeds get what the state machines have applied under all faults) {
   CAF_MESSAGE(sum.entries << " entries, " << sum.moves << " splits and merges, " << sum.complete << " complete feeds, "
                           << sum.losses << " reported losses");
   CAF_CHECK(sum.entries > 0 && sum.moves > 0 && sum.complete > 0);
+  return sum;
+}
+
+} // namespace
+
+CAF_TEST(feeds get what the state machines have applied under all faults) {
+  run_seeds(12, 0);
+}
+
+CAF_TEST(with history no feed ends under all faults) {
+  CAF_CHECK_EQUAL(run_seeds(5, 100'000).losses, 0u);
 }

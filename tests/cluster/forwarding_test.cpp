@@ -397,7 +397,10 @@ CAF_TEST(words follow their keys through a split and a merge) {
 }
 
 CAF_TEST(a proposal with a lost answer does not follow a key that moves without its sessions) {
-  word_cluster x;
+  word_cluster x{{}, [](caf::actor_system& system, std::size_t number) {
+                   return machine_handle{
+                     word_cluster::make(system, number).full}; // a divisible machine would move them
+                 }};
   auto leads = x.leader_of(p);
   std::size_t asker = 1;
   while (asker == leads || asker == x.leader_of(system_partition))

@@ -91,6 +91,25 @@ CAF_TEST(full disks refuse proposals while reads and compaction and administrati
   CAF_CHECK(cluster.write(cluster.leader_of(p)).code == status::success);
 }
 
+CAF_TEST(a quiesced partition gives up its history on a low disk) {
+  cluster_options options;
+  options.adjust = [](raft_config& x) {
+    x.compact_every_operations = 5;
+    x.history_bytes_max = 1 << 20;
+    x.enable_quiescence = true;
+  };
+  disk_cluster cluster{options};
+  for (auto i = 0; i < 30; ++i)
+    cluster.propose_surely(p, "more");
+  CAF_REQUIRE(cluster.call(cluster.leader_of(p), checkpoint{p}));
+  cluster.pass(10s);
+  auto before = cluster.status_of(1);
+  CAF_CHECK(before.quiesced && before.first == log_index{1} && before.compaction == compaction_obstacle::none);
+  cluster.set_free(1, gib + little);
+  cluster.pass(3s);
+  CAF_CHECK(cluster.status_of(1).first > log_index{25} && cluster.status_of(2).first == log_index{1});
+}
+
 CAF_TEST(a full follower stops proposals only if the majority needs it) {
   disk_cluster cluster;
   auto leader = cluster.leader_of(p);

@@ -23,7 +23,7 @@ void put_many(keyed_cluster& x, std::size_t count, const std::string& suffix = {
 
 /// Small parts, so that each copy has several.
 void small_parts(raft_config& x) {
-  x.snapshot_chunk_bytes = 100;
+  x.snapshot_chunk_bytes = 25;
 }
 
 /// Waits until the status of a replica names this cause of a failure.
@@ -148,16 +148,17 @@ CAF_TEST(an undecided proposal moves with its key and is decided in the new part
   CAF_CHECK_EQUAL(x.disks[x.leader_of(p2) - 1]->states[p2].keys["t"].size(), 1u);
 }
 
-CAF_TEST(requests with an old generation are refused from the first step on) {
+CAF_TEST(requests with an old generation are refused from the fence on) {
   keyed_cluster x{{.partitions = 1, .seed = 6}};
   propose request{p1, "put", bytes::copy("a=b")};
   request.key = request_key::of_hash(0); // it stays, so only the generation refuses it
   request.expected_generation = generation{1};
   CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::success);
+  for (auto& watch : x.watches)
+    watch->import_time = 1s;
   auto begun = x.change(split_partition(p1));
   CAF_REQUIRE(begun.code == status::success);
-  CAF_REQUIRE(x.wait_for_map(
-    [&](const partition_map& map) { return map.find(begun.operation)->phase >= operation_phase::copying; }));
+  x.wait_until([&] { return x.watches[0]->imports > 0; }, "the copy runs under the fence");
   CAF_CHECK(x.await(x.ask<propose_result>(x.node(x.leader_of(p1)), request)).code == status::partition_moved);
   CAF_CHECK(x.await_end(begun.operation).code == status::success);
   read_barrier stale{p1, read_policy::leader};

@@ -1,5 +1,5 @@
 // Every fault at every involved node and every step of an operation: directly before the step's entry is in the log of
-// partition 0, and directly after.
+// partition 0, and directly after. Keys change behind the cursor of the copy.
 #include "tests/support/cluster/keyed_cluster.hpp"
 
 #define CAF_SUITE cluster_phases
@@ -27,9 +27,11 @@ struct deed {
   const char* name;
   bool merges;
   bool cancels;
+  keyed_cluster::machine_kind machine = keyed_cluster::divisible_under_writes;
 };
 
 constexpr deed split{"split", false, false};
+constexpr deed fenced_split{"split with the fence first", false, false, keyed_cluster::divisible};
 constexpr deed merge{"merge", true, false};
 constexpr deed cancelled_split{"cancelled split", false, true};
 constexpr deed cancelled_merge{"cancelled merge", true, true};
@@ -58,20 +60,48 @@ struct turn {
 struct course {
   /// A leader that is cut off steps down, or still considers itself the leader.
   course(const deed& what, bool notices)
-    : x{{.partitions = what.merges ? 2u : 1u, .seed = 5, .adjust = [notices](raft_config& config) {
-           config.proposal_timeout = 1s;
-           config.enable_check_quorum = notices;
-         }}} {
+    : x{{.partitions = what.merges ? 2u : 1u,
+         .seed = 5,
+         .adjust =
+           [notices](raft_config& config) {
+             config.proposal_timeout = 1s;
+             config.enable_check_quorum = notices;
+             config.snapshot_chunk_bytes = 10; // parts of three keys
+           }},
+        what.machine} {
     for (std::size_t i = 0; i < 12; ++i)
       x.put("key" + std::to_string(i) + "/x", "w" + std::to_string(i));
     x.leader_of(p0);
     listen();
     answer = x.ask<change_result>(x.node(1), request_of(what));
+    write_during_copy();
     if (what.cancels) {
       x.scheduler.run_until([&] { return answer->done(); }, 10s);
       auto id = answer->value ? answer->value->operation : operation_id{};
       x.ask<change_result>(x.node(2), cancel_operation(id));
     }
+  }
+
+  /// The first import causes a write to each key. Without a fault, an operation would end before the test could write.
+  void write_during_copy() {
+    x.watches[0]->on_import = [this] {
+      if (x.watches[0]->imports > 1 || !x.is_up(1))
+        return;
+      for (std::size_t i = 0; i < 12; ++i) {
+        auto key = "key" + std::to_string(i) + "/x";
+        auto word = "copy" + std::to_string(writes.size());
+        writes.push_back(
+          {key, word,
+           x.ask<propose_result>(x.node(1), propose{.type = "put", .payloads = bytes{key + "=" + word}, .key = key})});
+      }
+    };
+  }
+
+  /// Adds the acknowledged writes to those that the cluster checks.
+  void note_writes() {
+    for (const auto& each : writes)
+      if (each.answer->value && each.answer->value->code == status::success)
+        x.expect(each.key, each.word);
   }
 
   void listen() {
@@ -81,6 +111,13 @@ struct course {
     });
   }
 
+  struct open_write {
+    std::string key;
+    std::string word;
+    pending_ptr<propose_result> answer;
+  };
+
+  std::vector<open_write> writes;
   std::vector<turn> turns;
   pending_ptr<change_result> answer;
   keyed_cluster x; ///< The last member, because events of the nodes use it until the cluster ends.
@@ -91,6 +128,7 @@ std::vector<turn> turns_of(const deed& what, bool notices) {
   course plain{what, notices};
   auto is_ended = [&] { return !plain.turns.empty() && is_over(plain.turns.back().phase); };
   CAF_REQUIRE(plain.x.scheduler.run_until(is_ended, 1min));
+  CAF_CHECK(what.cancels || !plain.writes.empty());
   return plain.turns;
 }
 
@@ -149,6 +187,8 @@ void check_case(const deed& what, std::uint64_t at, victim role, fault how, cons
     for (std::size_t i = 0; i < 12; i += 3)
       y.x.put("key" + std::to_string(i) + "/x", "after" + std::to_string(i));
     y.x.check();
+    y.note_writes();
+    y.x.check();
   } catch (const testing::cluster_failure& e) {
     CAF_ERROR(name << ": " << e.what());
   }
@@ -184,6 +224,10 @@ std::size_t check_all(const deed& what) {
 
 CAF_TEST(a split survives every fault at every step) {
   CAF_CHECK(check_all(split) >= 200);
+}
+
+CAF_TEST(a split with the fence first survives every fault at every step) {
+  CAF_CHECK(check_all(fenced_split) >= 200);
 }
 
 CAF_TEST(a merge survives every fault at every step) {

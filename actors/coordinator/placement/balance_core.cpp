@@ -102,6 +102,9 @@ void balance_core::plan() {
       });
       if (partition != nullptr)
         follow_preference(led.back(), id, map_->preference_of(*partition));
+      if (partition != nullptr
+          && map_->running_at(load.partition) != nullptr) // a new leader would begin the copy again
+        led.back().successors.clear();
     }
   }
   std::erase_if(rests_, [this](const auto& entry) { return entry.second <= now_; });

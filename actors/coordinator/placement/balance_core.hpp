@@ -6,7 +6,7 @@
 /// Partitions with a preferred leader move to it, and stay there. If no preferred node can lead, they move like all
 /// others. Nodes in maintenance are left out.
 ///
-/// A round begins when the cluster was stable for `interval`: an unchanged roster of live voters, and no operation. A
+/// A round begins when the cluster was stable for `interval`: an unchanged roster of live voters, and no requested operation. A
 /// partition in a transfer is left alone for `cooldown`. A node that did not take over is avoided for the same time,
 /// and longer after each further failure.
 #pragma once

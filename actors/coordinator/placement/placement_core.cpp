@@ -30,6 +30,11 @@ void placement_core::answered(std::uint64_t number, const control_result& result
   pump();
 }
 
+void placement_core::measured(replica_sizes sizes) {
+  sizes_ = std::move(sizes);
+  pump();
+}
+
 std::optional<time_point> placement_core::due() const noexcept {
   if (!drives())
     return std::nullopt;
@@ -39,8 +44,8 @@ std::optional<time_point> placement_core::due() const noexcept {
     note(due_.begin()->first);
   if (plan_is_old_)
     note(plan_not_before_);
-  if (calm_since_)
-    note(*calm_since_ + options_.replica_balancer_interval);
+  if (auto balance = balance_due())
+    note(std::max(*balance, plan_not_before_));
   return result;
 }
 
@@ -53,6 +58,7 @@ void placement_core::forget() {
   requests_.clear();
   planned_.clear();
   calm_since_.reset();
+  sizes_ = {};
   plan_is_old_ = false;
 }
 
@@ -60,7 +66,8 @@ void placement_core::follow_map() {
   if (!drives())
     return;
   plan_is_old_ = true;
-  calm_since_.reset();
+  if (std::exchange(roster_, map_->roster.version) != roster_ || sizes_.bytes.empty())
+    calm_since_.reset();
   std::erase_if(planned_, [this](const auto& entry) {
     const auto* partition = map_->find(entry.first);
     return partition == nullptr || partition->placement.version != entry.second;
@@ -184,27 +191,34 @@ void placement_core::reported(const partition_info& partition, slot& changing, c
 
 // -- plans ----------------------------------------------------------------------------------------------------------
 
+/// A measurement from before the last move or split would cause another one for the same reason.
+std::optional<time_point> placement_core::balance_due() const noexcept {
+  if (!calm_since_ || !slots_.empty() || (!sizes_.bytes.empty() && sizes_.version != map_->version))
+    return std::nullopt;
+  return std::max(*calm_since_ + options_.replica_balancer_interval, paused_until_);
+}
+
 void placement_core::plan() {
-  auto balances = false;
   auto is_voter_in_maintenance = [](const member_info& member) { return member.maintenance && !member.read_only; };
-  if (!options_.enable_replica_balancer || known_.empty() || !slots_.empty() || !is_stable()
+  if (!options_.enable_replica_balancer || known_.empty() || (!slots_.empty() && sizes_.bytes.empty()) || !is_stable()
       || std::ranges::any_of(map_->roster.members, is_voter_in_maintenance)) {
     calm_since_.reset();
   } else {
     calm_since_ = calm_since_.value_or(now_);
-    balances = now_ - *calm_since_ >= options_.replica_balancer_interval;
   }
+  auto balances = balance_due().value_or(time_point::max()) <= now_;
   if ((!plan_is_old_ && !balances) || now_ < plan_not_before_)
     return;
   plan_is_old_ = false;
   plan_not_before_ = now_ + options_.backoff_min;
-  if (balances)
-    calm_since_ = now_; // the next interval begins, unless the map changes
   std::vector<node_id> alive;
   for (const auto& member : map_->roster.members)
     if (is_alive(member.id))
       alive.push_back(member.id);
-  for (auto& step : plan_placement(*map_, alive, {options_.replica_moves_max, balances})) {
+  auto steps = plan_placement(*map_, alive, {options_.replica_moves_max, balances}, sizes_);
+  if (balances && (steps.empty() || sizes_.bytes.empty()))
+    calm_since_ = now_; // the next interval begins
+  for (auto& step : steps) {
     if (planned_.contains(step.partition))
       continue;
     auto& changing = slots_[step.partition];

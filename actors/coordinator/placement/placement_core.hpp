@@ -8,12 +8,16 @@
 ///  - `settled`: the step is committed. Only now the former nodes may drop the partition.
 ///
 /// Read-only members are learners in each phase, and no phase waits for them.
+///
+/// Without sizes, each change of the map delays the moves for balance. With sizes, a cluster that grows changes its map all
+/// the time. Only a new roster or an unstable cluster then delays them, and one round follows the other.
 #pragma once
 
 #include <set>
 
 #include "actors/coordinator/duty.hpp"
 #include "actors/replicated/map_command.hpp"
+#include "actors/replicated/replica_choice.hpp"
 #include "kommander/config.hpp"
 
 namespace kommander {
@@ -34,6 +38,9 @@ public:
   /// Takes an answer. Without effect if the request was dropped.
   void answered(std::uint64_t number, const group_report& report);
   void answered(std::uint64_t number, const control_result& result);
+
+  /// Takes the latest measurement.
+  void measured(replica_sizes sizes);
 
   std::vector<duty_request> take_requests() {
     return requests_.take_new();
@@ -60,6 +67,7 @@ private:
   void look_at(const partition_info& partition);
   void drop(partition_id id);
   void set_due(partition_id id, slot& changing, std::optional<time_point> when);
+  [[nodiscard]] std::optional<time_point> balance_due() const noexcept;
   void plan();
   [[nodiscard]] static group_request goal_of(const partition_info& partition);
   void reported(const partition_info& partition, slot& changing, const group_report& report);
@@ -77,6 +85,8 @@ private:
   bool plan_is_old_ = false;
   time_point plan_not_before_{};
   std::optional<time_point> calm_since_; ///< Time since which nothing has changed. Unset: something changes now.
+  roster_version roster_;                ///< Version of the roster in the last map.
+  replica_sizes sizes_;
   duty_requests<partition_id> requests_;
 };
 

@@ -2,7 +2,6 @@
 
 #include "actors/common/node_sets.hpp"
 #include "actors/replicated/placement_steps.hpp"
-#include "actors/replicated/replica_choice.hpp"
 
 namespace kommander {
 
@@ -10,12 +9,14 @@ namespace {
 
 class planner {
 public:
-  planner(const partition_map& map, const std::vector<node_id>& alive, const placement_limits& limits)
+  planner(const partition_map& map, const std::vector<node_id>& alive, const placement_limits& limits,
+          const replica_sizes& sizes)
     : map_{map},
       alive_{alive},
       limits_{limits},
+      sizes_{sizes},
       voters_{map.roster.in_role(member_role::voter)},
-      nodes_{map, common(alive, voters_)} {
+      nodes_{map, common(alive, voters_), sizes} {
     for (const auto& partition : map_.partitions) {
       auto is_settled = partition.placement.phase == placement_phase::settled;
       changing_ += partition.state != partition_state::removed && !is_settled && can_decide(partition) ? 1 : 0;
@@ -28,12 +29,21 @@ public:
       for (const auto& partition : map_.partitions)
         is_complete = !mend(partition, urgent) && is_complete;
     if (is_complete && limits_.balance && changing_ == 0)
-      for (const auto& partition : map_.partitions)
-        improve(partition);
+      for (const auto* partition : largest_first())
+        improve(*partition);
     return std::move(plan_);
   }
 
 private:
+  /// Few moves of large partitions gain as much as many of small ones.
+  [[nodiscard]] std::vector<const partition_info*> largest_first() const {
+    std::vector<const partition_info*> all;
+    for (const auto& partition : map_.partitions)
+      all.push_back(&partition);
+    std::ranges::stable_sort(all, std::ranges::greater{}, [this](const auto* x) { return sizes_.of(x->id); });
+    return all;
+  }
+
   [[nodiscard]] bool may_move(const partition_info& partition) const {
     return partition.state != partition_state::removed && partition.placement.phase != placement_phase::switching
            && map_.running_at(partition.id) == nullptr;
@@ -76,7 +86,7 @@ private:
       return true;
     if (!can_decide(partition))
       return false; // until its nodes return
-    auto next = nodes_.choose(wanted, keep);
+    auto next = nodes_.choose(wanted, keep, sizes_.of(partition.id));
     if (next.empty() || next == placement.replicas)
       return false; // there are no other nodes
     move(partition, next);
@@ -87,7 +97,7 @@ private:
     const auto& placement = partition.placement;
     if (!may_move(partition) || !placement.is_placed() || !has_room(partition) || !can_decide(partition))
       return;
-    if (auto next = nodes_.improve(placement.replicas); !next.empty())
+    if (auto next = nodes_.improve(placement.replicas, sizes_.of(partition.id)); !next.empty())
       move(partition, next);
   }
 
@@ -99,7 +109,7 @@ private:
     if (!has_room(partition))
       return;
     const auto& placement = partition.placement;
-    nodes_.place(placement.replicas, next);
+    nodes_.place(placement.replicas, next, sizes_.of(partition.id));
     changing_ += placement.phase == placement_phase::settled ? 1 : 0;
     plan_.push_back({partition.id, placement.version, placement_phase::adding, next});
   }
@@ -107,6 +117,7 @@ private:
   const partition_map& map_;
   std::vector<node_id> alive_;
   placement_limits limits_;
+  const replica_sizes& sizes_;
   std::vector<node_id> voters_;
   replica_choice nodes_;
   std::size_t changing_ = 0; ///< Number of partitions with replicas that change.
@@ -116,8 +127,8 @@ private:
 } // namespace
 
 std::vector<map_place> plan_placement(const partition_map& map, const std::vector<node_id>& alive,
-                                      const placement_limits& limits) {
-  return planner{map, alive, limits}.run();
+                                      const placement_limits& limits, const replica_sizes& sizes) {
+  return planner{map, alive, limits, sizes}.run();
 }
 
 } // namespace kommander

@@ -1,4 +1,4 @@
-/// Plans moves of replicas. Pure: equal maps and nodes have equal plans.
+/// Plans moves of replicas. Pure: equal maps, nodes and sizes have equal plans.
 ///
 /// Partitions with replicas on nodes that do not vote come first, then those with a wrong number of replicas. Moves for
 /// an even distribution follow only when no other move is necessary. A partition without a live majority cannot move,
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/replicated/map_command.hpp"
+#include "actors/replicated/replica_choice.hpp"
 #include "kommander/partition_map.hpp"
 
 namespace kommander {
@@ -23,6 +24,6 @@ struct placement_limits {
 /// Returns steps to `adding`. `alive` has live members, ascending. Only voters among them receive new replicas.
 /// Partitions with an operation in progress stay as they are.
 std::vector<map_place> plan_placement(const partition_map& map, const std::vector<node_id>& alive,
-                                      const placement_limits& limits);
+                                      const placement_limits& limits, const replica_sizes& sizes = {});
 
 } // namespace kommander

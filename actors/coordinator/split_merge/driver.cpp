@@ -6,6 +6,12 @@ namespace {
 
 constexpr unsigned attempt_bits = 20; ///< Size of the counter below the term.
 
+/// Maximum age of the last part before the fence. After a slower import, writes have changed too much, so the copy goes on.
+constexpr duration fresh_part_time = std::chrono::milliseconds{400};
+
+/// Maximum number of such delays in an attempt, because all imports may be slow.
+constexpr unsigned late_ends_max = 3;
+
 /// True if a repeated request would get the same answer.
 bool is_refusal(status code) {
   switch (code) {
@@ -109,7 +115,10 @@ void split_merge_driver::follow_map() {
       continue;
     drop_requests(progress);
     auto has_turn = can_roll_back(operation.phase) && progress.has_turn;
+    auto data = operation.phase == operation_phase::fencing ? std::move(progress.data) : copy_of_range{};
     progress = {};
+    progress.data = std::move(data); // the same attempt continues under the fence
+    progress.data.wants_fence = false;
     progress.phase = operation.phase;
     progress.copies = copies_state(operation);
     progress.has_turn = has_turn;
@@ -127,9 +136,9 @@ void split_merge_driver::pump() {
                        encode(map_initialize{options_.initial_partitions, options_.initial_members,
                                              options_.replication_factor, options_.cluster, first_machine_version_})});
   // Fenced keys accept no writes, so operations that have fenced come first.
-  for (auto copying : {true, false})
+  for (auto fencing : {true, false})
     for (auto& [id, progress] : drives_)
-      if ((progress.phase == operation_phase::copying) == copying)
+      if ((progress.phase == operation_phase::fencing) == fencing)
         drive(*map_->find(id), progress);
 }
 
@@ -155,19 +164,25 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
       progress.control.number =
         requests_.send({request_kind::step, operation.id},
                        control_proposal{step.where, encode(change_of(step.what, operation, *map_))});
-  } else if (progress.phase == operation_phase::copying && progress.copies && !progress.data.is_imported) {
+  } else if (has_data_to_copy(progress)) {
     pump_copy(operation, progress);
   } else {
     advance(operation, progress, next_phase(operation));
   }
 }
 
+/// The fence follows the last import before it, so that a slow target does not make writes wait.
+bool split_merge_driver::has_data_to_copy(const operation_progress& progress) noexcept {
+  const auto& data = progress.data;
+  return can_roll_back(progress.phase) && progress.copies && !data.is_imported
+         && (!data.wants_fence || data.part || data.next);
+}
+
 /// Returns what the operation waits for.
 std::string split_merge_driver::obstacle_of(const operation_info& operation, const operation_progress& progress) {
   auto error = progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble;
   auto steps = steps_of(operation);
-  auto is_copying = progress.phase == operation_phase::copying && progress.copies && !progress.data.is_imported;
-  if (!progress.roll_back.empty() || (progress.steps_taken >= steps.size() && !is_copying))
+  if (!progress.roll_back.empty() || (progress.steps_taken >= steps.size() && !has_data_to_copy(progress)))
     return "partition 0 does not commit its next phase" + error;
   if (progress.steps_taken < steps.size())
     return "partition " + to_string(steps[progress.steps_taken].where) + " does not commit its step" + error
@@ -250,7 +265,7 @@ void split_merge_driver::pump_copy(const operation_info& operation, operation_pr
     data.part = std::exchange(data.next, std::nullopt);
   if (data.part && may_send(progress.control))
     import_part(operation, progress);
-  if (!data.is_exported && !data.next && may_send(progress.exporting))
+  if (!data.is_exported && !data.wants_fence && !data.next && may_send(progress.exporting))
     progress.exporting.number =
       requests_.send({request_kind::export_part, operation.id},
                      range_export{moving_of(operation), data.attempt, data.cursor, options_.part_bytes});
@@ -267,7 +282,7 @@ void split_merge_driver::import_part(const operation_info& operation, operation_
   change.library = part.library;
   change.data = part.data;
   change.last = part.last;
-  change.machine_version = map_->machine_version;
+  change.machine_version = std::max(map_->machine_version, part.machine_version);
   progress.control.number =
     requests_.send({request_kind::import, operation.id}, control_proposal{operation.target, encode(change)});
 }
@@ -282,13 +297,21 @@ void split_merge_driver::exported(operation_progress& progress, const range_part
       export_lost(progress, why);
     else
       again_later(progress.exporting);
-  } else if (!part.last && part.cursor.empty()) {
+  } else if (!part.last && !part.wants_fence && part.cursor.empty()) {
     export_lost(progress, "the export has neither a next part nor an end");
   } else {
-    progress.exporting = {};
-    progress.data.cursor = part.cursor;
-    progress.data.is_exported = part.last;
-    progress.data.next = part;
+    auto& data = progress.data;
+    data.wants_fence = part.wants_fence && progress.phase == operation_phase::copying;
+    if (part.wants_fence && !data.wants_fence) // a repeated answer, or that of a former leader
+      again_later(progress.exporting);
+    else
+      progress.exporting = {};
+    if (!part.last && part.cursor.empty())
+      return; // the export has not begun
+    data.cursor = part.cursor;
+    data.is_exported = part.last;
+    data.exported_at = now_;
+    data.next = part;
   }
 }
 
@@ -303,6 +326,8 @@ void split_merge_driver::imported(operation_progress& progress) {
     progress.last_trouble.clear();
   }
   data.part.reset();
+  if (data.wants_fence && !data.next && now_ - data.exported_at > fresh_part_time && data.late_ends++ < late_ends_max)
+    data.wants_fence = false;
 }
 
 /// The first part of the next attempt replaces all parts that the target has received.
@@ -313,6 +338,7 @@ void split_merge_driver::export_lost(operation_progress& progress, const std::st
                    "the copy has failed " + std::to_string(progress.data.begun) + " times; last error: " + why);
   drop_requests(progress);
   progress.data.attempt = 0;
+  progress.data.wants_fence = false;
   progress.control = {};
   again_later(progress.exporting);
 }

@@ -23,8 +23,8 @@ namespace kommander {
 struct coordinator_options : coordinator_settings {
   std::vector<member_info> initial_members = {}; ///< Members of a new cluster. Empty: this node does not create one.
   std::uint64_t cluster = 0;                     ///< Random id of a new cluster.
-  std::uint64_t part_bytes = 512 * 1024;         ///< Maximum size of an exported part, in bytes.
-  std::size_t copies_max = 4;    ///< Maximum number of operations that copy at a time. Others do not fence yet.
+  std::uint64_t part_bytes = 1024 * 1024;        ///< Maximum size of an exported part, in bytes.
+  std::size_t copies_max = 4;    ///< Maximum number of operations that copy at a time. Others do not begin yet.
   unsigned attempts_max = 5;     ///< Maximum number of attempts to copy under one leader.
   std::size_t requests_max = 64; ///< Maximum number of open requests. An operation has one or two.
   duration backoff_min = std::chrono::milliseconds{50};
@@ -81,17 +81,20 @@ private:
     bytes cursor;                   ///< Position at which the export continues.
     bool is_exported = false;       ///< True if the last part has arrived.
     bool is_imported = false;       ///< True if the target has the last part.
+    bool wants_fence = false;       ///< True if the export continues only under the fence.
+    time_point exported_at{};       ///< Arrival of the last part.
+    unsigned late_ends = 0;         ///< Number of times that the fence was put off.
   };
 
   /// Progress of an operation within its phase.
   struct operation_progress {
-    operation_phase phase = operation_phase::fencing;
+    operation_phase phase = operation_phase::copying;
     bool copies = false;         ///< True if the library copies the data.
     std::size_t steps_taken = 0; ///< Completed steps of this phase.
     repeated_request control;    ///< A step, an import, or the change to another phase.
     repeated_request exporting;
     copy_of_range data;
-    bool has_turn = false;    ///< True if it may fence. False: it waits for the copies of others, or cannot roll back.
+    bool has_turn = false;    ///< True if it may copy. False: it waits for the copies of others, or cannot roll back.
     time_point moved_at{};    ///< Time of the last progress: a turn, a phase, a step, or imported data.
     std::string roll_back;    ///< Cause of the rollback. Empty: none.
     std::string last_trouble; ///< Last error, for the cause of a time-out.
@@ -110,6 +113,7 @@ private:
   void drive(const operation_info& operation, operation_progress& progress);
   void pump_copy(const operation_info& operation, operation_progress& progress);
   [[nodiscard]] static std::string obstacle_of(const operation_info& operation, const operation_progress& progress);
+  [[nodiscard]] static bool has_data_to_copy(const operation_progress& progress) noexcept;
   [[nodiscard]] bool is_removed(partition_id id) const noexcept;
   [[nodiscard]] bool may_begin_cluster() const noexcept;
   void advance(const operation_info& operation, operation_progress& progress, operation_phase to);

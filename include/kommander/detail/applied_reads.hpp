@@ -42,6 +42,9 @@ struct log_cursor {
   operation_id operation = {};
   partition_id source = {};
   std::uint64_t cluster = 0; ///< Random id of the cluster. 0: not known yet.
+  /// Orders the places of a key in different partitions: at least the operation that has brought the keys to the partition that
+  /// the cursor reads or has left, and below the one that takes them away.
+  operation_id era = {};
 
   friend bool operator==(const log_cursor&, const log_cursor&) = default;
 
@@ -50,7 +53,7 @@ struct log_cursor {
     codec.choice(cursor.stage, cursor_stage::arriving);
     codec(cursor.partition, cursor.next, cursor.keys.first, cursor.keys.last);
     codec.flags(cursor.keyless, cursor.routed);
-    codec(cursor.operation, cursor.source, cursor.cluster);
+    codec(cursor.operation, cursor.source, cursor.cluster, cursor.era);
     codec.require(cursor.keys.is_valid());
   }
 };
@@ -66,7 +69,8 @@ struct read_applied {
   friend bool operator==(const read_applied&, const read_applied&) = default;
 };
 
-/// `snapshot_required`: this replica no longer has the entries, or does not know their results.
+/// `snapshot_required`: this replica no longer has the entries, or does not know their results. `next` may then have the first place
+/// that it can serve.
 struct applied_page {
   status code = status::errored;
   node_id leader = {};

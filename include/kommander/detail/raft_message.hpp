@@ -50,6 +50,8 @@ struct append_reply {
   /// True if the sender refused the entries only because its disk queue is full. The leader then waits until a
   /// heartbeat reply is no longer `saturated`. `index` is meaningless.
   bool saturated = false;
+  /// True if feeds read the sender. The leader then tells the commit of its last entry at once, not with the next heartbeat.
+  bool awaits_commit = false;
 
   friend bool operator==(const append_reply&, const append_reply&) = default;
 };

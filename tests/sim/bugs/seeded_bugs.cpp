@@ -22,6 +22,7 @@ const std::vector<seeded_bug>& seeded_bugs() {
 const std::vector<seeded_bug>& seeded_map_bugs() {
   static const std::vector<seeded_bug> all{
 #include "map_bugs.inc"
+    {"does-not-wait-for-the-fence", "A part that was exported before the fence completes the import."},
     {"fence-is-not-checked", "A leader appends without a check of the ownership."},
     {"stored-results-are-ignored", "After a restart, the entries in the state machine count as answered with nothing."},
     {"term-is-not-checked", "A leader appends a proposal that expects another term."},

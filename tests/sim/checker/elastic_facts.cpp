@@ -69,7 +69,8 @@ void elastic_facts::delivers(partition_id partition, const entry& x, std::uint32
   auto [first, is_first] = versions_.try_emplace({partition, x.index}, version);
   require(version == first->second, "another replica", first->second);
   if (x.kind == entry_kind::control) {
-    if (auto change = decode_ownership_change(x.payload); change && change->step == ownership_step::import)
+    if (auto change = decode_ownership_change(x.payload);
+        change && change->step == ownership_step::import && change->last)
       require(version >= fenced_versions_[change->what.operation], "the source",
               fenced_versions_[change->what.operation]);
   } else if (auto what = decode_key_request(x); what && is_first) {
@@ -187,8 +188,8 @@ void elastic_facts::check_step(partition_id partition, const ownership_change& x
     case ownership_step::fence: break;
     case ownership_step::import: {
       const auto& source = owners_.at(x.what.source);
-      require(source.fenced_by(x.what.operation) || !(source.over() < x.what.operation),
-              "copies what is not fenced at its source");
+      require(!x.last || source.fenced_by(x.what.operation) || !(source.over() < x.what.operation),
+              "completes the copy of what is not fenced at its source");
       break;
     }
     case ownership_step::activate: require(is_committed, "is activated before the point of no return"); break;

@@ -119,19 +119,23 @@ void keyed_machine::drop(const moving_state& what, partition_id self) {
   std::erase_if(came_with_, [&](const auto& x) { return !cells_.contains(x.first); });
 }
 
-std::vector<std::string> keyed_machine::parts_of(const moving_state& what, std::size_t bytes_max) const {
-  std::vector<std::string> parts{""};
-  for (const auto& [key, cell] : cells_) {
-    if (!moves(what, key))
-      continue;
-    std::string one;
-    byte_writer out{one};
-    put(out, key, cell);
-    if (!parts.back().empty() && parts.back().size() + one.size() > bytes_max)
-      parts.emplace_back();
-    parts.back() += one;
-  }
-  return parts;
+keyed_machine::exported_part keyed_machine::next_part(const moving_state& what, std::size_t bytes_max, bool fenced,
+                                                      key_cells& sent) const {
+  std::string data;
+  for (auto changes : {false, true})
+    for (const auto& [key, cell] : cells_) {
+      auto known = sent.find(key);
+      if (!moves(what, key) || (known != sent.end() && (!changes || known->second == cell)))
+        continue;
+      std::string one;
+      byte_writer out{one};
+      put(out, key, cell);
+      if (!data.empty() && data.size() + one.size() > bytes_max)
+        return {data, changes && !fenced};
+      data += one;
+      sent[key] = cell;
+    }
+  return {data, true};
 }
 
 // -- encoding -------------------------------------------------------------------------------------------------------

@@ -54,8 +54,14 @@ public:
   /// Removes the keys that have moved away from `self`, or that a rolled back operation has brought.
   void drop(const moving_state& what, partition_id self);
 
-  /// Returns the moving keys in at least one part, of at most `bytes_max` each.
-  [[nodiscard]] std::vector<std::string> parts_of(const moving_state& what, std::size_t bytes_max) const;
+  struct exported_part {
+    std::string data;
+    bool last = false; ///< As in `state_chunk`.
+  };
+
+  /// Returns moving keys that differ from `sent`, in about `bytes_max`, and adds them there. New keys come first.
+  [[nodiscard]] exported_part next_part(const moving_state& what, std::size_t bytes_max, bool fenced,
+                                        key_cells& sent) const;
 
   [[nodiscard]] std::string encode() const;
 

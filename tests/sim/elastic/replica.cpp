@@ -406,11 +406,15 @@ control_result elastic_replica::control_result_of(const core_reply& x) {
 // -- exports ----------------------------------------------------------------------------------------------------------
 
 void elastic_replica::export_range(const range_export& x, range_callback done) {
-  waiting_exports_.push_back({x, state().index(), std::move(done)});
+  auto is_fenced = state().owner().fence() == x.what;
+  auto waits = x.cursor.empty() || is_fenced;
+  waiting_exports_.push_back({x, waits ? state().index() : log_index{}, std::move(done), is_fenced});
   continue_exports();
 }
 
 void elastic_replica::continue_exports() {
+  if (export_ && !export_->core.lives(core().current_term(), state().owner()))
+    export_.reset();
   for (std::size_t i = 0; i < waiting_exports_.size();) {
     if (core().is_ready() && handled() < waiting_exports_[i].index) {
       ++i;
@@ -420,8 +424,6 @@ void elastic_replica::continue_exports() {
     waiting_exports_.erase(waiting_exports_.begin() + static_cast<std::ptrdiff_t>(i));
     x.done(*begin_export(x));
   }
-  if (export_ && !state().owner().fence())
-    export_.reset();
 }
 
 std::optional<range_part> elastic_replica::begin_export(const waiting_export& x) {
@@ -437,24 +439,26 @@ std::optional<range_part> elastic_replica::begin_export(const waiting_export& x)
     return refused(y->code, std::move(y->reason));
   if (!core().is_ready())
     return refused(status::node_is_not_leader, "it is not ready to lead");
-  const auto& fence = state().owner().fence();
-  if ((!fence || *fence != asked.what) && !seeded("does-not-wait-for-the-fence"))
-    return refused(status::partition_moved, "there is no fence of this operation");
-  if (asked.cursor.empty()) {
-    export_ = running_export{asked.attempt, machine_.parts_of(asked.what, asked.bytes_max)};
-    part.library = state().encode_moving(asked.what);
-  } else if (!export_ || export_->attempt != asked.attempt) {
+  if (!state().owner().may_export(asked.what))
+    return refused(status::partition_moved, "the operation does not go on here");
+  if (!x.is_fenced && asked.what.operation.value() % 4 == 0) // as with a state machine that needs the fence first
+    return range_part{status::success, part.leader, {}, {}, {}, {}, false, true};
+  if (export_ ? export_->core.yields_to(asked)
+              : asked.cursor.empty()) // an export ends only with its term or its operation
+    export_.emplace(running_export{{asked, core().current_term(), 0, 0}});
+  auto turn = export_ ? export_->core.turn_of(asked) : export_core::turn::lost;
+  if (turn == export_core::turn::lost)
     return refused(status::errored, "the export was begun elsewhere, or is over");
+  if (turn == export_core::turn::next) {
+    export_->core.ask(x.is_fenced || seeded("does-not-wait-for-the-fence"), {});
+    auto [data, last] = machine_.next_part(asked.what, asked.bytes_max, x.is_fenced, export_->sent);
+    auto& made = export_->core.answered(bytes{std::move(data)}, bytes{"next"}, last);
+    made.leader = part.leader;
+    made.machine_version = state().machine_version();
+    if (made.last)
+      made.library = state().encode_moving(asked.what);
   }
-  auto at = asked.cursor.empty() ? 0 : std::stoul(std::string{asked.cursor.view()});
-  part.code = status::success;
-  part.data = bytes::copy(export_->parts.at(at));
-  part.last = at + 1 == export_->parts.size();
-  if (part.last)
-    export_.reset();
-  else
-    part.cursor = bytes::copy(std::to_string(at + 1));
-  return part;
+  return export_->core.part();
 }
 
 } // namespace kommander::sim

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/partition/delivery_core.hpp"
+#include "actors/partition/export_core.hpp"
 #include "actors/partition/stale_goal_filter.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/raft/raft_core.hpp"
@@ -223,11 +224,12 @@ private:
     range_export request;
     log_index index;
     range_callback done;
+    bool is_fenced = false;
   };
 
   struct running_export {
-    std::uint64_t attempt = 0;
-    std::vector<std::string> parts;
+    export_core core;
+    key_cells sent = {};
   };
 
   [[nodiscard]] raft_core& core() const;

@@ -19,8 +19,9 @@ bool is_transient(status x) {
 
 keyed_cluster::keyed_cluster(const testing::cluster_options& options, machine_kind kind)
   : test_cluster{[this, kind](caf::actor_system& in, std::size_t number) {
+                   watches.at(number - 1)->exports_under_writes = kind == divisible_under_writes;
                    auto made = spawn_keyed_store(in, disks.at(number - 1), watches.at(number - 1));
-                   return kind == divisible ? machine_handle{made} : machine_handle{full_state_machine{made}};
+                   return kind != indivisible ? machine_handle{made} : machine_handle{full_state_machine{made}};
                  },
                  options} {
   for (std::size_t i = 0; i < options.nodes; ++i) {

@@ -23,8 +23,8 @@ using kommander::testing::cluster;
 /// Its nodes run, and each partition has a leader.
 class keyed_cluster : public test_cluster {
 public:
-  /// An indivisible state machine is only a `full_state_machine`.
-  enum machine_kind { divisible, indivisible };
+  /// An indivisible state machine is only a `full_state_machine`. A `divisible` one is fenced before its export.
+  enum machine_kind { divisible, indivisible, divisible_under_writes };
 
   explicit keyed_cluster(const kommander::testing::cluster_options& options, machine_kind kind = divisible);
   ~keyed_cluster() override;
@@ -72,6 +72,12 @@ public:
   /// Writes "key=word" in the partition that owns the key, and repeats this until it is acknowledged. A session ensures
   /// that it is applied once.
   void put(const std::string& key, const std::string& word);
+
+  /// Lets `check` expect a word that the test has written by itself.
+  void expect(const std::string& key, const std::string& word) {
+    words_of_[key].push_back(word);
+    words_.insert(word);
+  }
 
   /// Starts a client that writes words under its own keys until `end_writers`. It follows the map and the leaders.
   void begin_writer(const std::string& name);

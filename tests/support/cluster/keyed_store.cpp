@@ -1,5 +1,7 @@
 #include "tests/support/cluster/keyed_store.hpp"
 
+#include <algorithm>
+#include <iterator>
 #include <sstream>
 #include <stdexcept>
 
@@ -11,10 +13,14 @@ using namespace kommander;
 
 namespace {
 
+/// Number of words of each exported key.
+using sent_keys = std::map<std::string, std::size_t>;
+
 /// State in memory, which a crash loses.
 struct keyed_memory {
   std::map<std::pair<partition_id, std::uint64_t>, std::string> exports; ///< By partition and session.
   std::map<partition_id, std::string> staged;
+  std::map<std::pair<partition_id, std::uint64_t>, sent_keys> ranges; ///< The same for exports under writes.
 };
 
 bool moves(const moving_state& what, const std::string& key) {
@@ -117,11 +123,15 @@ import_result add(keyed_disk& disk, const import_range& x) {
     for (const auto& key : std::exchange(imported, {}))
       own.keys.erase(key);
   for (auto& [key, words] : content_of(std::string{x.data.view()})) {
+    if (key.starts_with('+')) {
+      std::ranges::move(words, std::back_inserter(own.keys.at(key.substr(1))));
+      continue;
+    }
     own.keys[key] = std::move(words);
     imported.insert(key);
   }
   own.index = x.index;
-  return {true, {}};
+  return {true, {}, own.index};
 }
 
 applied drop(keyed_disk& disk, const drop_range& x) {
@@ -144,14 +154,44 @@ keyed_disk::content moving_part(const keyed_disk::state& from, const moving_stat
   return result;
 }
 
+/// The new words of exported keys come first, as "+key". So writes can keep the copy from its end.
+state_chunk next_part(const keyed_disk::state& from, const export_range& x, sent_keys& sent) {
+  std::string text;
+  for (auto changes : {true, false})
+    for (const auto& [key, words] : from.keys) {
+      auto known = sent.find(key);
+      if ((known != sent.end()) != changes || (changes && known->second == words.size()) || !moves(x.what, key))
+        continue;
+      auto old = static_cast<std::ptrdiff_t>(changes ? known->second : 0);
+      auto line = lines_of({{changes ? "+" + key : key, std::vector<std::string>(words.begin() + old, words.end())}});
+      if (!text.empty() && text.size() + line.size() > x.bytes_max)
+        return {bytes{text}, bytes{"next"}, false};
+      text += line;
+      sent[key] = words.size();
+    }
+  return {bytes{text}, bytes{"next"}, true};
+}
+
 divisible_state_machine::behavior_type store(divisible_state_machine::stateful_pointer<keyed_memory> self,
                                              std::shared_ptr<keyed_disk> disk, std::shared_ptr<keyed_watch> watch) {
   return {
-    [=](const apply_entries& x) { return take(*disk, x); },
-    [=](const get_durable_index& x) {
-      return durable_state{.index = disk->states[x.partition].index, .results = disk->states[x.partition].refusals};
+    [=](const apply_entries& x) {
+      auto answer = take(*disk, x);
+      answer.state_bytes = watch->reported_bytes;
+      return answer;
     },
-    no_queries,
+    [=](const get_durable_index& x) {
+      const auto& own = disk->states[x.partition];
+      return durable_state{
+        .index = own.index, .results = own.refusals, .exports_under_writes = watch->exports_under_writes};
+    },
+    [=](const machine_query& x) {
+      const auto& keys = disk->states[x.partition].keys;
+      std::string key{x.payload.view()};
+      if (!x.keys || !x.keys->contains(route_key(key)))
+        throw std::logic_error{"the answer would not be valid for this key"};
+      return machine_answer{bytes{std::to_string(keys.contains(key) ? keys.at(key).size() : 0)}};
+    },
     [=](const drop_partition& x) { disk->states.erase(x.partition); },
     [=](const export_state& x) {
       if (x.cursor.empty())
@@ -160,12 +200,18 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     },
     [=](const end_export& x) {
       cafx::state(self).exports.erase({x.partition, x.session});
+      cafx::state(self).ranges.erase({x.partition, x.session});
     },
     [=](const import_state& x) { return put(*disk, cafx::state(self), x); },
     [=](const abort_import& x) { cafx::state(self).staged.erase(x.partition); },
     [=](const export_range& x) -> caf::result<state_chunk> {
       if (watch->refuse_export)
         return caf::make_error(caf::sec::runtime_error, "not today");
+      if (watch->exports_under_writes) {
+        auto part = next_part(disk->states[x.what.source], x, cafx::state(self).ranges[{x.what.source, x.session}]);
+        (x.fenced ? watch->fenced_bytes : watch->unfenced_bytes) += part.data.size();
+        return part;
+      }
       if (x.cursor.empty())
         cafx::state(self).exports[{x.what.source, x.session}] =
           lines_of(moving_part(disk->states[x.what.source], x.what));
@@ -173,6 +219,8 @@ divisible_state_machine::behavior_type store(divisible_state_machine::stateful_p
     },
     [=](const import_range& x) -> caf::result<import_result> {
       ++watch->imports;
+      if (watch->on_import)
+        watch->on_import();
       auto answer = watch->refuse_import ? import_result{false, "no room"} : add(*disk, x);
       return watch->import_time.count() == 0 ? answer : answer_after(self, watch->import_time, answer);
     },

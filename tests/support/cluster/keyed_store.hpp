@@ -1,8 +1,9 @@
 /// A divisible state machine with a list of words for each key, written as "key=word". Its state survives the node.
-/// It refuses the words that begin with "!".
+/// It refuses the words that begin with "!". A query names a key, and gets the number of its words.
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -35,6 +36,11 @@ struct keyed_watch {
   bool throw_at_drop = false;               ///< The same.
   std::chrono::milliseconds import_time{0}; ///< Time until the answer for a part.
   std::size_t imports = 0;                  ///< Number of imported parts of ranges.
+  bool exports_under_writes = false;        ///< As in `durable_state`.
+  std::uint64_t reported_bytes = 0;         ///< Its `applied::state_bytes`.
+  std::size_t unfenced_bytes = 0;           ///< Size of the parts that it has exported before a fence …
+  std::size_t fenced_bytes = 0;             ///< … and after one.
+  std::function<void()> on_import = {};     ///< Called for each part of a range.
 };
 
 kommander::divisible_state_machine spawn_keyed_store(caf::actor_system& system, std::shared_ptr<keyed_disk> disk,

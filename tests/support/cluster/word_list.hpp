@@ -38,7 +38,9 @@ inline kommander::batch_entry word_entry(const std::string& key, std::string wor
 
 /// Its nodes run, and partition 1 has a leader.
 struct word_cluster : test_cluster {
-  explicit word_cluster(kommander::testing::cluster_options options = {}) : test_cluster{make, std::move(options)} {
+  explicit word_cluster(kommander::testing::cluster_options options = {},
+                        kommander::testing::machine_maker maker = make)
+    : test_cluster{std::move(maker), std::move(options)} {
     start_all();
     leader_of(p);
   }

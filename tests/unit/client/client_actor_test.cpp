@@ -352,3 +352,29 @@ CAF_TEST(a client reaches a leader without a client port through another node) {
   all.x.check();
   CAF_CHECK_EQUAL(all.times(key_of(1), "a"), 1u);
 }
+
+CAF_TEST(a request without a key is refused) {
+  client_of_cluster all{{.partitions = 1, .seed = 3}};
+  auto answer = all.x.await(all.x.ask<client_query_result>(all.client, client_query{}));
+  CAF_CHECK_EQUAL(answer.result.code, status::invalid_argument);
+}
+
+CAF_TEST(a client with only nodes of its process connects to no client port) {
+  keyed_cluster x{{.partitions = 1, .seed = 3}};
+  auto map = x.map();
+  for (auto& each : map.roster.members)
+    each.client = {"127.0.0.1", 1};
+  auto node = x.system->spawn([map]() -> caf::behavior {
+    return {[map](const get_partition_map&) { return map; },
+            [map](const get_membership&) {
+              return membership{{}, map.roster, {}, {}};
+            },
+            [](const query&) { return query_result{status::node_is_not_leader, {}, {}, {}, {}, "no leader"}; }};
+  });
+  auto client = *spawn_client(*x.system, {.nodes = {{.id = node_id{1}, .local = caf::actor_cast<raft_actor>(node)}}});
+  auto answer = x.await(x.ask<client_query_result>(client, client_query{"a", {}}));
+  CAF_CHECK_EQUAL(answer.result.reason, "no leader"); // it would name each connection that has failed
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(node, caf::exit_reason::user_shutdown);
+  x.scheduler.settle();
+}

@@ -1,5 +1,6 @@
 #include "actors/client/feed_core.hpp"
 
+#include "actors/client/cursor_order.hpp"
 #include "kommander/detail/encoding.hpp"
 
 #define CAF_SUITE feed_core
@@ -132,13 +133,51 @@ CAF_TEST(the survivor of a merge without keys waits for the end of the source) {
 }
 
 CAF_TEST(a position with a key in two cursors is invalid) {
-  auto encoded = [](const std::vector<log_cursor>& cursors) {
-    std::string result;
-    byte_writer out{result};
-    out.formatted_by([&] { out.list(cursors); });
-    return bytes{std::move(result)};
-  };
+  auto encoded = encode_position;
   CAF_CHECK((decode_position(encoded({at(1, 5, {0, 9}), at(2, 5, {10, 19})}))));
   CAF_CHECK((!decode_position(encoded({at(1, 5, {0, 10}), at(2, 5, {10, 19})}))));
   CAF_CHECK((!decode_position(encoded({})) && !decode_position(encoded({log_cursor{}}))));
+}
+
+CAF_TEST(a position of a thousand partitions is small) {
+  std::vector<log_cursor> all;
+  for (std::uint32_t i = 0; i < 1000; ++i) {
+    all.push_back(at(i + 1, 100'000'000, {i * 2'147'483, i * 2'147'483 + 2'147'482}));
+    all.back().era = operation_id{10'000};
+    all.back().cluster = ~std::uint64_t{0};
+  }
+  CAF_CHECK(encode_position(all).size() <= 13'000);
+  CAF_CHECK(decode_position(encode_position(all)) == all);
+}
+
+CAF_TEST(the places of a key have one order although it returns to a partition) {
+  auto in_era = [](std::uint64_t era, log_cursor cursor) {
+    cursor.era = operation_id{era};
+    return cursor;
+  };
+  auto leaving = [](log_cursor cursor, std::uint64_t operation, std::uint64_t target, log_index next = after_all) {
+    cursor.stage = cursor_stage::arriving;
+    cursor.source = std::exchange(cursor.partition, partition_id{target});
+    cursor.operation = operation_id{operation};
+    cursor.next = next;
+    return cursor;
+  };
+  auto away = in_era(7, at(2, 3));
+  std::vector way{
+    at(1, 50),           in_era(6, at(1, 60)), leaving(at(1, 61), 7, 2), away, leaving(away, 9, 1, log_index{4}),
+    in_era(8, at(2, 5)), leaving(away, 9, 1),  in_era(9, at(1, 70))};
+  for (std::size_t i = 0; i < way.size(); ++i)
+    for (std::size_t j = 0; j < way.size(); ++j)
+      CAF_CHECK_EQUAL(precedes(way[i], way[j]), i < j);
+  std::vector before{at(1, 50, {0, 19})}, after{at(1, 40, {0, 9}), in_era(7, at(2, 3, {10, 29}))};
+  CAF_CHECK((combined(before, after, true) == std::vector{at(1, 50, {0, 9}), after[1]}));
+  CAF_CHECK(
+    (combined(before, after, false) == std::vector{after[0], at(1, 50, {10, 19}), in_era(7, at(2, 3, {20, 29}))}));
+}
+
+CAF_TEST(a lost feed tells the first entry that any replica has) {
+  staged_feed x{{at(1, 5)}};
+  for (std::uint64_t attempt = 0; !x.core.end(); ++attempt)
+    x.answer(x.read(), {status::snapshot_required, {}, {}, {at(1, attempt == 2 ? 30 : 80)}});
+  CAF_CHECK((decode_position(x.core.needed()) == std::vector{at(1, 30)}));
 }

@@ -328,3 +328,19 @@ CAF_TEST(a node sends no requests if it does not lead or the balancer is disable
   CAF_CHECK_EQUAL(alone.pass(seconds{60}), "");
   CAF_CHECK_EQUAL(x.questions + off.questions + alone.questions, 0u);
 }
+
+CAF_TEST(leaders spread during an automatic split except those of its partitions) {
+  stage x;
+  x.lead(1, 1, 6);
+  for (std::uint64_t id = 1; id <= 6; ++id)
+    x.map.partitions.emplace_back().id = partition_id{id};
+  auto& split = x.map.operations.emplace_back();
+  split.id = operation_id{5};
+  split.source = partition_id{1};
+  split.target = partition_id{2};
+  split.automatic = true;
+  x.show_map();
+  x.pass(seconds{10});
+  CAF_CHECK_LESS_OR_EQUAL(x.led_by(1), 3u);
+  CAF_CHECK(x.leaders.at(partition_id{1}) == node_id{1} && x.leaders.at(partition_id{2}) == node_id{1});
+}

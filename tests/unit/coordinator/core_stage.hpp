@@ -115,6 +115,19 @@ public:
         status::success, {}, {}, bytes{std::move(library)}, bytes{std::move(data)}, bytes{std::move(cursor)}, last});
   }
 
+  /// Answers an export with a part after which little remains. Without a cursor, the state machine needs the fence first.
+  void give_and_want_fence(std::string data, std::string cursor) {
+    core.answered(
+      take("export").number,
+      range_part{status::success, {}, {}, {}, bytes{std::move(data)}, bytes{std::move(cursor)}, false, true});
+  }
+
+  /// Takes an operation to the phase in which its source is fenced.
+  operation_id fencing(operation_id id) {
+    story.advance(id, phase::copying, phase::fencing);
+    return id;
+  }
+
   void refuse_export(status code, std::string reason = {}) {
     core.answered(take("export").number, range_part{code, {}, std::move(reason), {}, {}, {}, false});
   }

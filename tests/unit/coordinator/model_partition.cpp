@@ -143,32 +143,37 @@ range_part model_partition::export_range(const range_export& question, random_so
   auto refused = [&](status code, std::string why) {
     return range_part{code, leader(), std::move(why), {}, {}, {}, false};
   };
-  if (!is_ready() || !ownership_.fence() || !(*ownership_.fence() == question.what))
-    return refused(status::restore_in_progress, "the fence has not come");
-  if (question.cursor.empty()) {
-    auto all = part_of(question.what);
-    sessions_[question.attempt] = {term(), random.between(1, 5), {all.begin(), all.end()}};
+  if (!is_ready() || !ownership_.may_export(question.what))
+    return refused(status::restore_in_progress, "the operation does not go on here");
+  auto is_fenced = ownership_.fence().has_value();
+  if (!is_fenced && term().value() % 3 == 0) // some leaders have a state machine that needs the fence first
+    return {status::success, leader(), {}, {}, {}, {}, false, true};
+  if (export_ && (!export_->lives(term(), ownership_) || random.chance(0.01)))
+    export_.reset();
+  if (export_ ? export_->yields_to(question) : question.cursor.empty()) {
+    export_.emplace(question, term(), ++exports_, 0);
+    exported_.clear();
   }
-  auto found = sessions_.find(question.attempt);
-  if (found == sessions_.end() || found->second.term != term() || random.chance(0.01)) {
+  auto turn = export_ ? export_->turn_of(question) : export_core::turn::lost;
+  if (turn == export_core::turn::lost) {
     ++exports_lost;
     return refused(random.chance(0.5) ? status::errored : status::partition_moved, "the export is lost");
   }
-  const auto& what = found->second.what;
-  std::size_t at = question.cursor.empty() ? 0 : std::stoul(std::string{question.cursor.view()});
-  auto end = std::min(what.size(), at + found->second.part_size);
-  range_part part{status::success, leader(), {}, {}, {}, {}, end == what.size()};
-  if (at == 0)
-    part.library = bytes::copy("sessions of attempt " + std::to_string(question.attempt));
+  if (turn == export_core::turn::again)
+    return export_->part();
+  export_->ask(is_fenced, {});
+  auto rest = part_of(question.what);
+  std::erase_if(rest, [this](const auto& each) { return exported_.contains(each.first); });
   std::string data;
   byte_writer out{data};
-  for (; at < end; ++at) {
-    out.put_varint(what[at].first);
-    out.put_varint(what[at].second);
+  for (auto n = random.between(1, 5); n > 0 && !rest.empty(); --n, rest.erase(rest.begin())) {
+    exported_.insert(rest.begin()->first);
+    out.put_varint(rest.begin()->first);
+    out.put_varint(rest.begin()->second);
   }
-  part.data = bytes{std::move(data)};
-  if (!part.last)
-    part.cursor = bytes::copy(std::to_string(end));
+  auto& part = export_->answered(bytes{std::move(data)}, bytes{"next"}, rest.size() <= (is_fenced ? 0 : 3));
+  if (part.last)
+    part.library = bytes::copy("sessions of attempt " + std::to_string(question.attempt));
   return part;
 }
 

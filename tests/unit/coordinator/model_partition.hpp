@@ -6,9 +6,11 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "actors/partition/export_core.hpp"
 #include "actors/peers/node_request.hpp"
 #include "actors/replicated/map_state.hpp"
 #include "actors/replicated/ownership.hpp"
@@ -160,13 +162,6 @@ public:
   std::size_t exports_lost = 0;
 
 private:
-  /// Export of one leader.
-  struct session {
-    raft_term term;
-    std::size_t part_size = 0;
-    std::vector<std::pair<write_id, std::uint32_t>> what;
-  };
-
   control_result apply(log_index index, const model_entry& added) override;
   void foresee(const model_entry& added) override;
   void forget_foreseen() override;
@@ -177,7 +172,9 @@ private:
   ownership foreseen_;  ///< After the last appended entry.
   std::map<write_id, std::uint32_t> content_;
   std::map<write_id, std::uint32_t> imported_;
-  std::map<std::uint64_t, session> sessions_;
+  std::optional<export_core> export_;
+  std::uint64_t exports_ = 0;
+  std::set<write_id> exported_; ///< Writes in the parts of `export_`.
 };
 
 } // namespace kommander::test

@@ -467,8 +467,7 @@ void model_roster::step_users() {
     x.source = std::next(groups_.begin(), static_cast<std::ptrdiff_t>(random_.between(1, groups_.size() - 1)))->first;
     x.allow_unowned_range = true;
     auto id = apply(x).operation;
-    apply(map_advance{id, operation_phase::fencing, operation_phase::copying, {}});
-    apply(map_advance{id, operation_phase::copying, operation_phase::committed, {}});
+    apply(map_advance{id, operation_phase::fencing, operation_phase::committed, {}});
     apply(map_advance{id, operation_phase::committed, operation_phase::done, {}});
   }
 }

@@ -348,3 +348,41 @@ CAF_TEST(a removed partition needs no requests) {
   CAF_CHECK_EQUAL(x.asked(), "");
   CAF_CHECK(!x.core.due());
 }
+
+CAF_TEST(with sizes each round of moves needs only a present measurement and no pause) {
+  stage x{1, 4, 1, {{.replica_moves_max = 1}}};
+  auto measure = [&] {
+    replica_sizes sizes{.version = x.story.state.map().version};
+    for (std::uint64_t id = 1; id <= 4; ++id)
+      sizes.bytes[partition_id{id}] = id << 30;
+    x.core.measured(sizes);
+    x.pass(seconds{1});
+    return x.asked();
+  };
+  x.story.commit(joining(2));
+  x.story.commit(step_of(member_step::promote, 2));
+  x.believe(2, liveness::alive);
+  x.lead();
+  x.asked();
+  for (auto text : {"1: 1", "2: 1", "3: 1", "4: 1"})
+    x.reached(text);
+  CAF_CHECK_EQUAL(measure(), "");
+  x.pass(seconds{25});
+  x.commit(map_pause{});
+  CAF_CHECK_EQUAL(measure(), "");
+  x.pass(resizing_pause - seconds{3});
+  CAF_CHECK_EQUAL(measure(), "");
+  CAF_CHECK_EQUAL(measure(), "4 adding 2"); // the largest one
+  x.accepted("4 adding 2");
+  for (auto [goal, step] : {std::pair{"4: 1 + 2", "4 switching"}, {"4: 2", "4 settled"}}) {
+    x.asked();
+    x.reached(goal);
+    x.asked();
+    x.accepted(step);
+  }
+  x.asked();
+  x.reached("4: 2");
+  x.pass(seconds{1});
+  CAF_CHECK(x.asked().empty() && !x.core.due());
+  CAF_CHECK_EQUAL(measure(), "1 adding 2");
+}

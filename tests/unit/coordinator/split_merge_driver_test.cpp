@@ -10,12 +10,19 @@ namespace {
 /// Returns a split of partition 1 with a fenced source. The copy begins.
 stage copying_split(const coordinator_options& options = {}) {
   stage x{1, options};
-  x.story.split(1, 1000); // operation 2, target 2
+  x.fencing(x.story.split(1, 1000)); // operation 2, target 2
   x.lead();
   x.asked();
   x.answer("fence");
-  x.asked();
-  x.advance();
+  return x;
+}
+
+/// Returns a split of partition 1 with an open request for the first part, and without a fence.
+stage unfenced_split() {
+  stage x{1};
+  x.story.split(1, 1000);
+  x.lead();
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   return x;
 }
 
@@ -60,25 +67,30 @@ CAF_TEST(a node without initial members waits for the map) {
 
 // -- stories --------------------------------------------------------------------------------------------------------
 
-CAF_TEST(a split is fenced copied committed activated and released) {
+CAF_TEST(a split is copied fenced committed activated and released) {
   stage x{1};
   x.story.split(1, 1000);
   x.show();
   CAF_CHECK_EQUAL(x.asked(), ""); // it does not lead
   x.lead();
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
+  auto attempt = attempt_of(x.open.back());
+  x.give("abc", "3");
+  CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\", export 1 @3");
+  x.give_and_want_fence("d", "4");
+  x.answer("import");
+  CAF_CHECK_EQUAL(x.asked(), "import 2 #1 +3 \"d\""); // the fence waits for it
+  x.answer("import");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
+  x.advance();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   x.answer("fence");
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > copying");
-  x.advance();
-  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
-  x.give("abc", "3", "sessions");
-  CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\" with library, export 1 @3");
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @4");
+  CAF_CHECK_EQUAL(attempt_of(x.open.back()), attempt);
+  x.give("e", "", "sessions");
+  CAF_CHECK_EQUAL(x.asked(), "import 2 #2 +4 \"e\" with library last");
   x.answer("import");
-  CAF_CHECK_EQUAL(x.asked(), "");
-  x.give("de", "");
-  CAF_CHECK_EQUAL(x.asked(), "import 2 #1 +3 \"de\" last");
-  x.answer("import");
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > committed");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2");
   x.answer("activate");
@@ -90,28 +102,74 @@ CAF_TEST(a split is fenced copied committed activated and released) {
   CAF_CHECK(!x.core.is_busy());
 }
 
-CAF_TEST(nothing is fenced before the target has a leader) {
+CAF_TEST(a state machine that cannot export under writes is fenced before its first part) {
+  auto x = unfenced_split();
+  x.give_and_want_fence("", "");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
+  x.advance();
+  CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
+  x.answer("fence");
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
+  x.give_and_want_fence("", ""); // a former leader of the source
+  CAF_CHECK_EQUAL(x.asked(), "");
+  x.pass(milliseconds{50});
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
+  x.give("abc", "");
+  CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"abc\" last");
+}
+
+CAF_TEST(a slow import puts the fence off three times) {
+  auto x = unfenced_split();
+  for (auto i = 1; i <= 4; ++i) {
+    x.give_and_want_fence("a", std::to_string(i));
+    x.asked();
+    x.pass(seconds{1});
+    x.answer("import");
+    CAF_CHECK_EQUAL(x.asked(), i < 4 ? "export 1 @" + std::to_string(i) : "advance 2 copying > fencing");
+  }
+}
+
+CAF_TEST(a copy that is lost or cancelled before the fence never fences) {
+  auto x = unfenced_split();
+  x.give("abc", "3");
+  x.asked();
+  x.refuse_export(status::errored);
+  x.pass(milliseconds{50});
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
+  x.story.commit(map_cancel{operation_id{2}});
+  x.show();
+  CAF_CHECK_EQUAL(x.asked(), "unfence 1 g2"); // it ends the export
+}
+
+CAF_TEST(an import has at least the version of the source) {
+  auto x = unfenced_split();
+  x.core.answered(x.take("export").number,
+                  range_part{status::success, {}, {}, {}, bytes{"a"}, bytes{"1"}, false, false, 2});
+  x.asked();
+  auto change = decode_ownership_change(std::get<control_proposal>(x.take("import").what).payload);
+  CAF_CHECK_EQUAL(change->machine_version, 2u);
+}
+
+CAF_TEST(nothing is copied or fenced before the target has a leader) {
   stage x{1};
   x.targets_elect = true;
   x.story.split(1, 1000);
   x.lead();
-  CAF_CHECK_EQUAL(x.asked(), "ready 2 g2");
+  CAF_CHECK_EQUAL(x.asked(), "ready 2 g1");
   x.answer("ready", status::node_is_not_leader, 0);
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(seconds{1});
-  CAF_CHECK_EQUAL(x.asked(), "ready 2 g2");
+  CAF_CHECK_EQUAL(x.asked(), "ready 2 g1");
   x.answer("ready");
-  CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
+  CAF_CHECK_EQUAL(x.asked(), "export 1 @");
 }
 
 CAF_TEST(a merge is activated at the survivor and needs no release) {
   stage x{2};
-  x.story.merge(1, 2);
+  x.fencing(x.story.merge(1, 2));
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   x.answer("fence");
-  x.asked();
-  x.advance();
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   x.give("", "");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"\" last");
@@ -129,7 +187,7 @@ CAF_TEST(a removal is fenced and then only advanced) {
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   x.answer("fence");
-  for (const auto* step : {"fencing > copying", "copying > committed", "committed > done"}) {
+  for (const auto* step : {"fencing > committed", "committed > done"}) {
     CAF_CHECK_EQUAL(x.asked(), std::string{"advance 2 "} + step);
     x.advance();
   }
@@ -138,7 +196,7 @@ CAF_TEST(a removal is fenced and then only advanced) {
 
 CAF_TEST(an operation goes on without a partition that was removed by force) {
   stage x{2};
-  x.story.merge(1, 2);
+  x.fencing(x.story.merge(1, 2));
   x.lead();
   CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   map_begin removal{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true};
@@ -156,23 +214,21 @@ CAF_TEST(the library copies nothing if the application moves its data) {
   map_begin split{operation_kind::split, partition_id{1}, {}, true, 1000, true, false};
   x.story.commit(split);
   x.lead();
-  x.asked();
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
+  x.advance();
+  CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
   x.answer("fence");
-  for (const auto* step : {"fencing > copying", "copying > committed"}) {
-    CAF_CHECK_EQUAL(x.asked(), std::string{"advance 2 "} + step);
-    x.advance();
-  }
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
+  x.advance();
   CAF_CHECK_EQUAL(x.asked(), "activate 2 g2 without data");
 }
 
 CAF_TEST(a merge that is cancelled is unfenced and discarded) {
   stage x{2};
-  auto id = x.story.merge(1, 2);
+  auto id = x.fencing(x.story.merge(1, 2));
   x.lead();
   x.asked();
   x.answer("fence");
-  x.asked();
-  x.advance();
   x.asked();
   x.give("abc", "3");
   x.asked(); // an import and an export are under way
@@ -198,7 +254,7 @@ CAF_TEST(momentary failures are repeated after pauses that double) {
                     status::proposal_queue_full, status::restore_in_progress, status::unknown_partition,
                     status::not_hosted, status::stopping, status::storage_failed, status::errored}) {
     stage x{1};
-    x.story.split(1);
+    x.story.remove(1);
     x.lead();
     for (auto wait : {50, 100, 200, 400, 800, 1000, 1000}) {
       CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
@@ -209,10 +265,10 @@ CAF_TEST(momentary failures are repeated after pauses that double) {
     }
     CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
     x.answer("fence");
-    CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > copying");
+    CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
     x.answer("advance", code, 0);
     x.pass(milliseconds{50}); // the pauses begin again
-    CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > copying");
+    CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > committed");
   }
 }
 
@@ -244,7 +300,7 @@ CAF_TEST(a final refusal before the commit rolls the operation back) {
                                   {status::unauthorized, 0}};
   for (const auto& [code, index] : refusals) {
     stage x{1};
-    x.story.split(1);
+    x.fencing(x.story.split(1));
     x.lead();
     x.asked();
     x.answer("fence", code, index, "because");
@@ -263,7 +319,7 @@ CAF_TEST(a final refusal before the commit rolls the operation back) {
     y.give("abc", "3");
     y.asked();
     y.answer("import", code, index, "because");
-    CAF_CHECK_EQUAL(y.asked(), "advance 2 copying > rolling_back: because");
+    CAF_CHECK_EQUAL(y.asked(), "advance 2 fencing > rolling_back: because");
     CAF_CHECK_EQUAL(y.core.bytes_kept(), 0u);
   }
 }
@@ -284,13 +340,13 @@ CAF_TEST(a change of the phase without effect is proposed again) {
   x.story.split(1);
   x.lead();
   x.asked();
-  x.answer("fence");
+  x.give_and_want_fence("", "");
   x.asked();
   x.answer("advance"); // success, but the map does not say so
   x.pass(milliseconds{999});
   CAF_CHECK_EQUAL(x.asked(), "");
   x.pass(milliseconds{1});
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > copying");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
 }
 
 CAF_TEST(answers to dropped requests have no effect) {
@@ -329,7 +385,7 @@ CAF_TEST(an answer of the wrong type counts as a failure) {
 CAF_TEST(at most one part is exported ahead) {
   auto x = copying_split();
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
-  CAF_CHECK_EQUAL(std::get<range_export>(x.open.back().what).bytes_max, 512u * 1024);
+  CAF_CHECK_EQUAL(std::get<range_export>(x.open.back().what).bytes_max, 1024u * 1024);
   x.give("a", "1");
   CAF_CHECK_EQUAL(x.asked(), "import 2 #0 +0 \"a\", export 1 @1");
   x.give("b", "2");
@@ -376,7 +432,7 @@ CAF_TEST(a copy that begins five times without an end is rolled back) {
     x.refuse_export(status::errored, "it failed");
     x.pass(seconds{1});
   }
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > rolling_back: the copy has failed 5 times; last error: it failed");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: the copy has failed 5 times; last error: it failed");
 }
 
 CAF_TEST(an invalid part ends the export) {
@@ -392,7 +448,7 @@ CAF_TEST(without an export of the state machine the operation is rolled back) {
   auto x = copying_split();
   x.asked();
   x.refuse_export(status::snapshot_required, "the state machine does not move data");
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > rolling_back: the state machine does not move data");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: the state machine does not move data");
 }
 
 // -- time and limits ------------------------------------------------------------------------------------------------
@@ -406,7 +462,7 @@ CAF_TEST(an operation without progress is rolled back with its last error) {
   x.pass(milliseconds{1});
   CAF_CHECK_EQUAL(
     x.asked(),
-    "advance 2 copying > rolling_back: the operation made no progress for operation_timeout: the copy stands still "
+    "advance 2 fencing > rolling_back: the operation made no progress for operation_timeout: the copy stands still "
     "after 0 bytes; last error: it has not started yet. Check export_range of partition 1");
   x.advance();
   x.pass(seconds{120});
@@ -418,12 +474,14 @@ CAF_TEST(at most four operations copy at a time and others do not fence) {
   for (std::uint64_t i = 1; i <= 6; ++i)
     x.story.split(i);
   x.story.remove(7);
+  for (std::uint64_t id = 2; id <= 7; ++id)
+    x.fencing(operation_id{id});
   x.lead();
-  CAF_CHECK_EQUAL(x.asked(), "fence 7 g2, fence 1 g2, fence 2 g2, fence 3 g2, fence 4 g2");
+  CAF_CHECK_EQUAL(x.asked(), "fence 1 g2, fence 2 g2, fence 3 g2, fence 4 g2, fence 7 g2");
   x.pass(seconds{59});
   x.story.commit(map_cancel{operation_id{3}});
   x.show();
-  CAF_CHECK_EQUAL(x.asked(), "unfence 2 g3, fence 5 g2");
+  CAF_CHECK_EQUAL(x.asked(), "fence 5 g2, unfence 2 g3");
   x.pass(seconds{2});
   auto given_up = [](int operation, int partition) {
     return "advance " + std::to_string(operation) + " fencing > rolling_back: the operation made no progress for "
@@ -450,7 +508,7 @@ CAF_TEST(a copy continues as long as it imports data and tells since when it wai
   x.pass(seconds{30});
   auto work = x.core.open_work().at(0);
   CAF_CHECK(work.operation == operation_id{2} && work.stalled_for == seconds{30});
-  CAF_CHECK_EQUAL(work.cause, "operation 2 (split of partition 1) waits in phase copying: the copy stands still after "
+  CAF_CHECK_EQUAL(work.cause, "operation 2 (split of partition 1) waits in phase fencing: the copy stands still after "
                               "100 bytes. Check import_range of partition 2");
 }
 
@@ -464,7 +522,7 @@ CAF_TEST(empty parts without end are no progress) {
     x.answer("import");
   }
   x.pass(seconds{1});
-  CAF_CHECK(x.asked().starts_with("advance 2 copying > rolling_back: the operation made no progress"));
+  CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: the operation made no progress"));
 }
 
 CAF_TEST(operations that have fenced go first) {
@@ -473,9 +531,9 @@ CAF_TEST(operations that have fenced go first) {
   stage x{2, options};
   x.story.split(1);
   auto second = x.story.split(2);
-  x.story.advance(second, phase::fencing, phase::copying);
+  x.story.advance(second, phase::copying, phase::fencing);
   x.lead();
-  CAF_CHECK_EQUAL(x.asked(), "export 2 @");
+  CAF_CHECK_EQUAL(x.asked(), "fence 2 g2");
 }
 
 CAF_TEST(the number of open requests is limited) {
@@ -519,22 +577,26 @@ CAF_TEST(a new leader continues from the map with the highest attempt) {
   auto second = attempt_of(x.open.back());
   x.core.leads(std::nullopt);
   x.core.leads(raft_term{1}); // the same term again
+  CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
+  x.answer("fence");
   CAF_CHECK_EQUAL(x.asked(), "export 1 @");
   auto third = attempt_of(x.open.back());
   CAF_CHECK(first < second && second < third);
   stage other{1};
   other.story = x.story;
   other.lead(2);
+  other.asked();
+  other.answer("fence");
   CAF_CHECK_EQUAL(other.asked(), "export 1 @");
   CAF_CHECK(attempt_of(other.open.back()) > third);
 }
 
 CAF_TEST(a new leader continues each phase) {
   const std::vector<std::pair<phase, std::string>> table{
-    {phase::fencing, "fence 1 g2"},
     {phase::copying, "export 1 @"},
+    {phase::fencing, "fence 1 g2"},
     {phase::committed, "activate 2 g2"},
-    {phase::rolling_back, "unfence 1 g3"},
+    {phase::rolling_back, "unfence 1 g2"},
     {phase::done, ""},
     {phase::failed, ""},
   };
@@ -542,12 +604,12 @@ CAF_TEST(a new leader continues each phase) {
     stage x{1};
     auto id = x.story.split(1);
     switch (where) {
-      case phase::fencing: break;
-      case phase::copying: x.story.advance(id, phase::fencing, phase::copying); break;
+      case phase::copying: break;
+      case phase::fencing: x.story.advance(id, phase::copying, phase::fencing); break;
       case phase::committed: x.story.commit_operation(id); break;
-      case phase::rolling_back: x.story.advance(id, phase::fencing, phase::rolling_back, "r"); break;
+      case phase::rolling_back: x.story.advance(id, phase::copying, phase::rolling_back, "r"); break;
       case phase::done: x.story.finish(id); break;
-      default: x.story.fail(id, phase::fencing);
+      default: x.story.fail(id, phase::copying);
     }
     x.lead();
     CAF_CHECK_EQUAL(x.asked(), expected);
@@ -563,6 +625,6 @@ CAF_TEST(an older map has no effect) {
   x.core.map(old);
   x.core.map(nullptr);
   CAF_CHECK(x.core.map()->version == map_version{2});
-  x.answer("fence");
-  CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > copying");
+  x.give_and_want_fence("", "");
+  CAF_CHECK_EQUAL(x.asked(), "advance 2 copying > fencing");
 }

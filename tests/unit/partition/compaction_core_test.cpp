@@ -281,3 +281,49 @@ CAF_TEST(an import resets the compaction) {
   core.handled(at(1100), at(1100));
   CAF_CHECK_EQUAL(carry_out(core, 1000), 1100u);
 }
+
+namespace {
+
+/// Commits and applies entries of 10 bytes one by one, and carries out each step.
+struct log_with_history {
+  void grow(std::uint64_t entries) {
+    for (; entries > 0; --entries) {
+      core.committed(1, 10);
+      ++last;
+      if (core.wants_capture())
+        core.capture(state_at(last));
+      core.handled(at(last), at(last));
+      core.keep_history(history);
+      if (auto step = core.next()) { // each step takes the time of one entry
+        cuts += step->up_to ? 1 : 0;
+        core.ended(at(boundary = std::max(boundary, step->up_to.value())));
+      }
+      CAF_REQUIRE(core.limit() == compaction_limit::none);
+    }
+  }
+
+  compaction_core core = reporting();
+  std::uint64_t history = 3000, last = 0, boundary = 0, cuts = 0;
+};
+
+} // namespace
+
+CAF_TEST(a log keeps its history and is still cut in few steps) {
+  log_with_history x;
+  x.grow(300);
+  CAF_CHECK_EQUAL(x.boundary, 0u);
+  for (auto i = 0; i < 1000; ++i) {
+    x.grow(1);
+    CAF_REQUIRE(x.last - x.boundary >= 300 && x.last - x.boundary <= 410);
+  }
+  CAF_CHECK(x.cuts <= 30);
+}
+
+CAF_TEST(an idle log gives up its history at once) {
+  log_with_history x;
+  x.grow(550);
+  CAF_CHECK(!x.core.is_due());
+  x.core.keep_history(0);
+  CAF_CHECK_EQUAL(carry_out(x.core, x.boundary), 500u);
+  CAF_CHECK(!x.core.is_due());
+}

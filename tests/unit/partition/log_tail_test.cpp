@@ -2,6 +2,9 @@
 #define CAF_SUITE log_tail
 #include <caf/test/unit_test.hpp>
 
+#include <list>
+
+#include "actors/partition/log_history.hpp"
 #include "actors/partition/log_tail.hpp"
 
 using namespace kommander;
@@ -97,3 +100,18 @@ CAF_TEST(a disk that is nearly full keeps only a little for a snapshot) {
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()
+
+CAF_TEST(the histories of a node stay within its limit and each partition has some) {
+  auto budget = std::make_shared<node_budget>(queue_cost{});
+  std::list<log_history> all;
+  for (auto i = 0; i < 10; ++i)
+    all.emplace_back(compaction_settings{.history_bytes_max = 400, .node_history_bytes_max = 2000}, budget);
+  std::vector<std::uint64_t> kept;
+  for (auto& each : all)
+    kept.push_back(each.choose(1'000'000, false));
+  CAF_CHECK((kept == std::vector<std::uint64_t>{400, 400, 400, 200, 100, 100, 100, 100, 100, 100}));
+  CAF_CHECK_EQUAL(all.front().choose(1'000'000, true), 0u);
+  CAF_CHECK_EQUAL(all.back().choose(1'000'000, false), 400u);
+  all.clear();
+  CAF_CHECK(budget->taken() == queue_cost{});
+}

@@ -21,6 +21,8 @@ struct machine_script {
   bool imports = true;
   applied answer;
   durable_state durable;
+  state_chunk range{bytes{"keys"}, {}, true}; ///< Answer to `export_range`.
+  std::optional<hash_range> keys;             ///< As in the last query.
   std::vector<caf::typed_response_promise<applied>> held;
 };
 
@@ -50,14 +52,12 @@ inline divisible_state_machine::behavior_type play(divisible_state_machine::poin
       return note("import " + std::string{part.data.view()}), import_result{x->imports, "no room"};
     },
     [=](const abort_import&) { note("abort import"); },
-    [=](const export_range&) {
-      return note("export range"), state_chunk{bytes{"keys"}, {}, true};
-    },
+    [=](const export_range& asked) { return note(asked.fenced ? "export range" : "export unfenced"), x->range; },
     [=](const import_range&) {
       return note("import range"), import_result{x->imports, "no room"};
     },
     [=](const drop_range&) { return note("drop range"), applied{}; },
-    [=](const machine_query& question) { return machine_answer{question.payload}; },
+    [=](const machine_query& question) { return x->keys = question.keys, machine_answer{question.payload}; },
   };
 }
 

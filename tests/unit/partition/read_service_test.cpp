@@ -20,6 +20,26 @@ CAF_TEST(a query reaches the state machine after the writes before it) {
   CAF_CHECK(answer.is(status::success) && answer->index == index && answer->answer.view() == "echo");
 }
 
+CAF_TEST(a query names the keys without the fenced ones) {
+  test::replying_replica x;
+  read_service part{x.replica, x.machine, x.callers};
+  test::answer_slot<query_result> before, after;
+  x.submit(part, query{x.p, bytes{"echo"}}, before);
+  CAF_CHECK(x.script->keys == hash_range{});
+  test::answer_slot<control_result> fenced;
+  x.submit(x.moves, x.step_of(ownership_step::fence), fenced);
+  x.submit(part, query{x.p, bytes{"echo"}}, after);
+  CAF_CHECK((x.script->keys == hash_range{0, key_hash_max / 2}));
+}
+
+CAF_TEST(a query without a key is refused where no keys are served) {
+  test::replying_replica x{[](partition_parts& own) { own.birth.created_by_split = true; }};
+  read_service part{x.replica, x.machine, x.callers};
+  test::answer_slot<query_result> answer;
+  x.submit(part, query{x.p, bytes{"echo"}}, answer);
+  CAF_CHECK(answer.is(status::partition_moved));
+}
+
 CAF_TEST(a read is refused with an unknown policy and after a halt) {
   test::replying_replica x;
   read_service part{x.replica, x.machine, x.callers};

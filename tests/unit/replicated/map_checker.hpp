@@ -104,7 +104,14 @@ private:
       if (x.created != y->created || x.created_by_split != y->created_by_split || x.initial_range != y->initial_range
           || x.routed != y->routed || x.initial_voters != y->initial_voters)
         return name + " has other initial values";
-      auto has_changed = x.state != y->state || x.range != y->range;
+      const auto* now = next.running_at(x.id);
+      const auto* was = before_.running_at(x.id);
+      auto is_source = now != nullptr && now->source == x.id;
+      auto begins_copy = is_source && now->phase == operation_phase::copying;
+      auto fences = is_source && now->phase == operation_phase::fencing && (was == nullptr || was->phase != now->phase);
+      if (begins_copy && y->current != x.current)
+        return name + " has another generation before its fence";
+      auto has_changed = (x.state != y->state && !begins_copy) || x.range != y->range || fences;
       if (y->current < x.current || (has_changed && y->current == x.current))
         return name + " has changed within a generation";
     }

@@ -24,8 +24,8 @@ std::vector<map_command> commands() {
     map_begin{operation_kind::merge, partition_id{1}, partition_id{2}, false, any_key, false, false},
     map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true},
     map_begin{operation_kind::remove, partition_id{1}, {}, false, any_key, false, true, true},
-    map_advance{operation_id{12}, phase::fencing, phase::copying, {}},
-    map_advance{operation_id{12}, phase::copying, phase::rolling_back, "the disk is full"},
+    map_advance{operation_id{12}, phase::copying, phase::fencing, {}},
+    map_advance{operation_id{12}, phase::fencing, phase::rolling_back, "the disk is full"},
     map_cancel{operation_id{1'000'000'000'000}},
     joining(7),
     member_change{member_step::join,
@@ -39,6 +39,17 @@ std::vector<map_command> commands() {
                   {std::string(255, 'c'), 65'535}},
     returning(7, 7),
     map_rename{77},
+    map_pause{},
+    map_begin{operation_kind::split,
+              partition_id{1},
+              {},
+              true,
+              9,
+              false,
+              false,
+              false,
+              map_version{7},
+              {node_id{2}, node_id{5}}},
     map_restore{{node_id{3}, {"host", 1}, "zone", member_role::learner, {}, false, "n3", {"client", 2}}, 77},
     step_of(member_step::promote, 2),
     step_of(member_step::leave, 3),
@@ -133,7 +144,7 @@ CAF_TEST(a member step encodes only the fields that it uses) {
 }
 
 CAF_TEST(reasons are bounded) {
-  map_advance x{operation_id{1}, phase::copying, phase::rolling_back, std::string(2 * reason_bytes_max, 'x')};
+  map_advance x{operation_id{1}, phase::fencing, phase::rolling_back, std::string(2 * reason_bytes_max, 'x')};
   auto cut = decode_map_command(encode(x));
   CAF_REQUIRE(cut.has_value());
   CAF_CHECK_EQUAL(std::get<map_advance>(*cut).reason.size(), reason_bytes_max);
@@ -167,12 +178,13 @@ CAF_TEST(each phase has its steps) {
     std::string steps;
   };
   const std::vector<row> table{
-    {operation_kind::split, phase::fencing, "ready 2, fence 1"},
-    {operation_kind::split, phase::copying, ""},
+    {operation_kind::split, phase::copying, "ready 2"},
+    {operation_kind::split, phase::fencing, "fence 1"},
     {operation_kind::split, phase::committed, "activate 2, release 1"},
     {operation_kind::split, phase::rolling_back, "unfence 1"},
     {operation_kind::split, phase::done, ""},
-    {operation_kind::merge, phase::fencing, "ready 2, fence 1"},
+    {operation_kind::merge, phase::copying, "ready 2"},
+    {operation_kind::merge, phase::fencing, "fence 1"},
     {operation_kind::merge, phase::committed, "activate 2"},
     {operation_kind::merge, phase::rolling_back, "unfence 1, discard 2"},
     {operation_kind::remove, phase::fencing, "fence 1"},
@@ -198,6 +210,7 @@ CAF_TEST(the steps of a split contain the ranges and generations of the map) {
   map_story log{1};
   auto id = log.split(1, 1000);
   auto change = [&](ownership_step what) { return change_of(what, log.operation(id), log.state.map()); };
+  log.advance(id, phase::copying, phase::fencing);
   auto fence = change(ownership_step::fence);
   CAF_CHECK(fence.current == generation{2});
   CAF_CHECK((fence.what == moving_state{id, partition_id{1}, partition_id{2}, true, {1000, key_hash_max}, false}));
@@ -216,9 +229,9 @@ CAF_TEST(the steps of a merge contain the ranges and generations of the map) {
   CAF_CHECK(moving_of(log.operation(id)).all && moving_of(log.operation(id)).routed);
   CAF_CHECK(moving_of(log.operation(id)).range == log.partition(1).range);
   auto rolled_back = log;
-  rolled_back.advance(id, phase::fencing, phase::rolling_back, "r");
+  rolled_back.advance(id, phase::copying, phase::rolling_back, "r");
   auto unfence = change_of(ownership_step::unfence, rolled_back.operation(id), rolled_back.state.map());
-  CAF_CHECK(unfence.current == generation{3});
+  CAF_CHECK(unfence.current == generation{2});
   auto discard = change_of(ownership_step::discard, rolled_back.operation(id), rolled_back.state.map());
   CAF_CHECK(discard.current == generation{1});
   log.commit_operation(id);

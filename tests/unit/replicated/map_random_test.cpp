@@ -141,8 +141,8 @@ private:
     const auto* x = map.find(operation(map));
     if (x == nullptr)
       return map_cancel{};
-    auto to = x->phase == phase::fencing     ? phase::copying
-              : x->phase == phase::copying   ? phase::committed
+    auto to = x->phase == phase::copying     ? phase::fencing
+              : x->phase == phase::fencing   ? phase::committed
               : x->phase == phase::committed ? phase::done
                                              : phase::failed;
     if (x->phase < phase::committed && random_.chance(0.2))

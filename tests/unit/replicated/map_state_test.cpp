@@ -152,17 +152,18 @@ CAF_TEST(a split moves the upper keys to a new partition) {
   auto split = log.split(1, 1000);
   CAF_CHECK(log.last.partition == id(2));
   CAF_CHECK(split == operation_id{log.index});
-  CAF_CHECK_EQUAL(log.text(), "1 splitting [0, 2147483647] g2; 2 receiving [1000, 2147483647] g1");
+  CAF_CHECK_EQUAL(log.text(), "1 splitting [0, 2147483647] g1; 2 receiving [1000, 2147483647] g1");
   CAF_CHECK(log.partition(2).created_by_split);
   CAF_CHECK(log.state.map().route(1000)->id == id(1)); // a receiving partition owns nothing
   const auto& x = log.operation(split);
-  CAF_CHECK(x.kind == operation_kind::split && x.phase == phase::fencing);
+  CAF_CHECK(x.kind == operation_kind::split && x.phase == phase::copying);
   CAF_CHECK(x.source == id(1) && x.target == id(2) && x.routed);
   CAF_CHECK((x.moving == hash_range{1000, key_hash_max}));
-  CAF_CHECK(x.source_generation == generation{2} && x.target_generation == generation{1});
-  log.advance(split, phase::fencing, phase::copying);
+  CAF_CHECK(x.source_generation == generation{1} && x.target_generation == generation{1});
+  log.advance(split, phase::copying, phase::fencing);
   CAF_CHECK_EQUAL(log.text(), "1 splitting [0, 2147483647] g2; 2 receiving [1000, 2147483647] g1");
-  log.advance(split, phase::copying, phase::committed);
+  CAF_CHECK(log.operation(split).source_generation == generation{2});
+  log.advance(split, phase::fencing, phase::committed);
   CAF_CHECK_EQUAL(log.text(), "1 active [0, 999] g3; 2 active [1000, 2147483647] g2");
   CAF_CHECK(log.operation(split).source_generation == generation{3});
   CAF_CHECK(log.operation(split).target_generation == generation{2});
@@ -201,7 +202,7 @@ CAF_TEST(the state machine selects the data of an unrouted split) {
   x.routed = false;
   CAF_CHECK_EQUAL(log.word(x), "changed");
   auto split = log.last.operation;
-  CAF_CHECK_EQUAL(log.text(), "1 splitting [0, 2147483647] g2; 2 receiving unrouted g1");
+  CAF_CHECK_EQUAL(log.text(), "1 splitting [0, 2147483647] g1; 2 receiving unrouted g1");
   log.finish(split);
   CAF_CHECK_EQUAL(log.text(), "1 active [0, 2147483647] g3; 2 active unrouted g2");
   x.source = id(2);
@@ -212,15 +213,16 @@ CAF_TEST(the state machine selects the data of an unrouted split) {
 }
 
 CAF_TEST(a rollback of a split restores the source and removes the target) {
-  for (auto from : {phase::fencing, phase::copying}) {
+  for (auto from : {phase::copying, phase::fencing}) {
     map_story log{1};
     auto split = log.split(1, 1000);
-    if (from == phase::copying)
-      log.advance(split, phase::fencing, phase::copying);
+    if (from == phase::fencing)
+      log.advance(split, phase::copying, phase::fencing);
     log.advance(split, from, phase::rolling_back, "the disk is full");
-    CAF_CHECK_EQUAL(log.text(), "1 active [0, 2147483647] g3; 2 removed [1000, 2147483647] g2");
+    generation after{from == phase::fencing ? 3u : 2u};
+    CAF_CHECK_EQUAL(log.text(), "1 active [0, 2147483647] g" + to_string(after) + "; 2 removed [1000, 2147483647] g2");
     CAF_CHECK_EQUAL(log.word(split_of(1)), "active_proposal"); // the fence still holds
-    CAF_CHECK(log.operation(split).source_generation == generation{3});
+    CAF_CHECK(log.operation(split).source_generation == after);
     log.advance(split, phase::rolling_back, phase::failed);
     CAF_CHECK(log.operation(split).phase == phase::failed);
     CAF_CHECK_EQUAL(log.operation(split).reason, "the disk is full");
@@ -250,7 +252,7 @@ CAF_TEST(a merge gives all keys to a neighbour) {
     auto range = log.partition(source).range;
     auto merge = log.merge(source, survivor);
     CAF_CHECK(log.partition(source).state == partition_state::draining);
-    CAF_CHECK(log.partition(source).current == generation{2});
+    CAF_CHECK(log.partition(source).current == generation{1});
     CAF_CHECK(log.partition(survivor).state == partition_state::active);
     CAF_CHECK(log.operation(merge).moving == range);
     CAF_CHECK(log.operation(merge).target == id(survivor));
@@ -269,8 +271,8 @@ CAF_TEST(a merge gives all keys to a neighbour) {
 CAF_TEST(a rollback of a merge restores both partitions) {
   map_story log{2};
   auto merge = log.merge(2, 1);
-  log.advance(merge, phase::fencing, phase::copying);
-  log.advance(merge, phase::copying, phase::rolling_back, "no");
+  log.advance(merge, phase::copying, phase::fencing);
+  log.advance(merge, phase::fencing, phase::rolling_back, "no");
   CAF_CHECK_EQUAL(log.text(), "1 active [0, 1073741823] g1; 2 active [1073741824, 2147483647] g3");
   CAF_CHECK(log.operation(merge).target_generation == generation{1});
   log.advance(merge, phase::rolling_back, phase::failed);
@@ -326,15 +328,15 @@ CAF_TEST(a lost partition is removed by force in one step) {
 
 CAF_TEST(a removal by force rolls back an operation that waits for the partition) {
   for (std::uint64_t lost : {1, 2})
-    for (auto begun : {phase::fencing, phase::copying, phase::rolling_back, phase::committed}) {
+    for (auto begun : {phase::copying, phase::fencing, phase::rolling_back, phase::committed}) {
       map_story log{2};
       auto merge = log.merge(1, 2);
-      if (begun == phase::copying || begun == phase::committed)
-        log.advance(merge, phase::fencing, phase::copying);
+      if (begun == phase::fencing || begun == phase::committed)
+        log.advance(merge, phase::copying, phase::fencing);
       if (begun == phase::committed)
-        log.advance(merge, phase::copying, phase::committed);
+        log.advance(merge, phase::fencing, phase::committed);
       if (begun == phase::rolling_back)
-        log.advance(merge, phase::fencing, phase::rolling_back, "trouble");
+        log.advance(merge, phase::copying, phase::rolling_back, "trouble");
       log.word(forced_removal_of(lost));
       CAF_CHECK(log.partition(lost).state == partition_state::removed);
       auto is_final = begun == phase::committed;
@@ -394,30 +396,30 @@ CAF_TEST(each step needs the previous phase and happens once) {
     phase from, to;
     std::vector<std::string> in; ///< Result in each phase of the operation.
   };
-  // fencing, copying, committed, rolling back, done, cancelled, failed
+  // copying, fencing, committed, rolling back, done, cancelled, failed
   const std::string no = "errored", yes = "changed", was = "success", bad = "invalid_argument";
   const std::vector<row> table{
-    {phase::fencing, phase::copying, {yes, was, was, no, was, no, no}},
-    {phase::copying, phase::committed, {no, yes, was, no, was, no, no}},
+    {phase::copying, phase::fencing, {yes, was, was, no, was, no, no}},
+    {phase::fencing, phase::committed, {no, yes, was, no, was, no, no}},
     {phase::committed, phase::done, {no, no, yes, no, was, no, no}},
-    {phase::fencing, phase::rolling_back, {yes, no, no, was, no, was, was}},
-    {phase::copying, phase::rolling_back, {no, yes, no, was, no, was, was}},
+    {phase::copying, phase::rolling_back, {yes, no, no, was, no, was, was}},
+    {phase::fencing, phase::rolling_back, {no, yes, no, was, no, was, was}},
     {phase::rolling_back, phase::failed, {no, no, no, yes, no, was, was}},
-    {phase::fencing, phase::committed, {bad, bad, bad, bad, bad, bad, bad}},
+    {phase::copying, phase::committed, {bad, bad, bad, bad, bad, bad, bad}},
     {phase::committed, phase::rolling_back, {bad, bad, bad, bad, bad, bad, bad}},
-    {phase::done, phase::fencing, {bad, bad, bad, bad, bad, bad, bad}},
-    {phase::copying, phase::copying, {bad, bad, bad, bad, bad, bad, bad}},
+    {phase::done, phase::copying, {bad, bad, bad, bad, bad, bad, bad}},
+    {phase::fencing, phase::fencing, {bad, bad, bad, bad, bad, bad, bad}},
   };
   auto in_phase = [](phase where) {
     map_story log{2};
     auto x = log.merge(1, 2);
     switch (where) {
-      case phase::fencing: break;
-      case phase::copying: log.advance(x, phase::fencing, phase::copying); break;
+      case phase::copying: break;
+      case phase::fencing: log.advance(x, phase::copying, phase::fencing); break;
       case phase::committed: log.commit_operation(x); break;
-      case phase::rolling_back: log.advance(x, phase::fencing, phase::rolling_back, "r"); break;
+      case phase::rolling_back: log.advance(x, phase::copying, phase::rolling_back, "r"); break;
       case phase::done: log.finish(x); break;
-      case phase::failed: log.fail(x, phase::fencing); break;
+      case phase::failed: log.fail(x, phase::copying); break;
       case phase::cancelled: log.commit(map_cancel{x}); log.advance(x, phase::rolling_back, phase::failed);
     }
     CAF_CHECK(log.operation(x).phase == where);
@@ -431,22 +433,22 @@ CAF_TEST(each step needs the previous phase and happens once) {
 }
 
 CAF_TEST(an operation can be cancelled until it is committed) {
-  // fencing, copying, committed, rolling back, done, cancelled, failed
+  // copying, fencing, committed, rolling back, done, cancelled, failed
   const std::vector<std::string> expected{"changed", "changed", "errored", "success", "errored", "success", "success"};
   for (std::size_t i = 0; i < expected.size(); ++i) {
     map_story log{2};
     auto x = log.split(1);
     auto where = static_cast<phase>(i);
-    if (where == phase::copying)
-      log.advance(x, phase::fencing, phase::copying);
+    if (where == phase::fencing)
+      log.advance(x, phase::copying, phase::fencing);
     else if (where == phase::committed)
       log.commit_operation(x);
     else if (where == phase::done)
       log.finish(x);
     else if (where == phase::rolling_back)
-      log.advance(x, phase::fencing, phase::rolling_back, "r");
+      log.advance(x, phase::copying, phase::rolling_back, "r");
     else if (where == phase::failed)
-      log.fail(x, phase::fencing);
+      log.fail(x, phase::copying);
     else if (where == phase::cancelled) {
       log.commit(map_cancel{x});
       log.advance(x, phase::rolling_back, phase::cancelled);
@@ -467,7 +469,7 @@ CAF_TEST(the final phase shows whether the operation was cancelled or has failed
     log.advance(x, phase::rolling_back, named);
     CAF_CHECK(log.operation(x).phase == phase::cancelled);
     auto y = log.split(2);
-    log.advance(y, phase::fencing, phase::rolling_back, "trouble");
+    log.advance(y, phase::copying, phase::rolling_back, "trouble");
     CAF_CHECK_EQUAL(log.word(map_cancel{y}), "success"); // too late to be the cause
     log.advance(y, phase::rolling_back, named);
     CAF_CHECK(log.operation(y).phase == phase::failed);
@@ -478,7 +480,7 @@ CAF_TEST(the final phase shows whether the operation was cancelled or has failed
 CAF_TEST(a long reason is cut off) {
   map_story log{1};
   auto x = log.split(1);
-  log.advance(x, phase::fencing, phase::rolling_back, std::string(100'000, 'x'));
+  log.advance(x, phase::copying, phase::rolling_back, std::string(100'000, 'x'));
   CAF_CHECK_EQUAL(log.operation(x).reason.size(), reason_bytes_max);
 }
 

@@ -88,8 +88,8 @@ public:
   }
 
   void commit_operation(operation_id id) {
-    advance(id, phase::fencing, phase::copying);
-    advance(id, phase::copying, phase::committed);
+    advance(id, phase::copying, phase::fencing);
+    advance(id, phase::fencing, phase::committed);
   }
 
   void finish(operation_id id) {

@@ -29,7 +29,7 @@ ownership_change part(std::uint64_t operation, std::uint64_t attempt, std::uint6
   x.attempt = attempt;
   x.number = number;
   x.last = last;
-  x.library = number == 0 ? bytes::copy("library " + std::to_string(attempt)) : bytes{};
+  x.library = last ? bytes::copy("library " + std::to_string(attempt)) : bytes{};
   return x;
 }
 

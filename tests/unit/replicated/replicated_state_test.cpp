@@ -390,7 +390,7 @@ struct two_partitions {
     auto x = change_of(ownership_step::import);
     x.attempt = attempt;
     x.number = number;
-    x.library = number == 0 ? source.state.encode_moving(move_of()) : bytes{};
+    x.library = last ? source.state.encode_moving(move_of()) : bytes{};
     x.data = text(data);
     x.last = last;
     return target.commit({control(x)});
@@ -452,6 +452,27 @@ CAF_TEST(a fence refuses only the moving keys) {
   CAF_REQUIRE(late.outcome.has_value());
   CAF_CHECK(late.outcome->code == status::errored);
   CAF_CHECK(!owner.refusal(1500, {}));
+}
+
+CAF_TEST(keys are readable only where the state machine has passed their arrival) {
+  two_partitions x;
+  auto& state = x.target.state;
+  auto self = move_of().target;
+  x.import("a");
+  CAF_CHECK(!state.readable(self, state.index()));
+  auto activation = change_of(ownership_step::activate);
+  activation.owns = high;
+  x.target.commit({control(activation)});
+  auto split_at = state.index();
+  CAF_CHECK(!state.readable(self, split_at - 1));
+  CAF_CHECK(state.readable(self, split_at)->range == high);
+  activation.what = {move_of().operation + 1, move_of().source, self, true, {0, high.first - 1}, true};
+  activation.owns = {0, high.last};
+  activation.without_data = true;
+  x.target.commit({control(activation)}); // a merge
+  CAF_CHECK(!state.readable(self, split_at - 1));
+  CAF_CHECK(state.readable(self, split_at)->range == high);
+  CAF_CHECK(state.readable(self, state.index())->range == activation.owns);
 }
 
 CAF_TEST(a target serves after its complete import and activation) {

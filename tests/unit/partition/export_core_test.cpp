@@ -1,0 +1,122 @@
+/// The order of an export's parts, and the pace of writes beside it.
+#define CAF_SUITE export_core
+#include "actors/partition/export_core.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace {
+
+using turn = export_core::turn;
+
+constexpr raft_term term{3};
+constexpr time_point start{1000s};
+
+range_export request_for(bytes cursor = {}, std::uint64_t attempt = 5) {
+  return {
+    {operation_id{7}, partition_id{1}, partition_id{2}, true, {1000, key_hash_max}}, attempt, std::move(cursor), 100};
+}
+
+const range_part& take_part(export_core& x, bool last = false, bool fenced = false, time_point now = start) {
+  x.ask(fenced, now);
+  return x.answered(bytes{std::string(100, 'd')}, bytes{"position"}, last);
+}
+
+void write(export_core& x, std::size_t size, std::uint32_t key_hash = 1000) {
+  entry next;
+  next.payload = bytes{std::string(size, 'w')};
+  next.key_hash = key_hash;
+  x.note_committed(next);
+}
+
+} // namespace
+
+CAF_TEST(a request gets the next part or the same one and never an earlier one) {
+  export_core x{request_for(), term, 1, 0};
+  CAF_CHECK(x.turn_of(request_for()) == turn::next);
+  CAF_CHECK(x.ask(false, start).empty());
+  CAF_CHECK(x.turn_of(request_for()) == turn::wait);
+  auto first = x.answered(bytes{"a"}, bytes{"same"}, false).cursor;
+  CAF_CHECK(x.turn_of(request_for()) == turn::again && !x.yields_to(request_for()));
+  CAF_CHECK(x.turn_of(request_for(first)) == turn::next);
+  CAF_CHECK(x.ask(false, start).view() == "same");
+  auto second = x.answered(bytes{"b"}, bytes{"same"}, false).cursor; // only changes, so the position stays
+  CAF_CHECK(x.turn_of(request_for()) == turn::lost);
+  CAF_CHECK(x.turn_of(request_for(first)) == turn::again && x.turn_of(request_for(second)) == turn::next);
+  CAF_CHECK(x.turn_of(request_for(second, 4)) == turn::lost);
+  CAF_CHECK(!x.yields_to(request_for({}, 4)) && x.yields_to(request_for({}, 6))
+            && !x.yields_to(request_for(second, 6)));
+}
+
+CAF_TEST(the cursor of one export continues no other export of the same attempt) {
+  export_core x{request_for(), term, 1, 0};
+  auto cursor = take_part(x).cursor;
+  for (auto other : {export_core{request_for(), term + 1, 1, 0}, export_core{request_for(), term, 2, 0}}) {
+    take_part(other);
+    CAF_CHECK(other.turn_of(request_for(cursor)) == turn::lost);
+  }
+  CAF_CHECK(x.lives(term, {}) && !x.lives(term + 1, {}));
+}
+
+CAF_TEST(only a part under the fence is the last one) {
+  export_core x{request_for(), term, 1, 0};
+  CAF_CHECK(take_part(x, true).wants_fence && !x.part().last);
+  CAF_CHECK(!take_part(x, false, true).wants_fence && !x.part().last);
+  CAF_CHECK(take_part(x, true, true).last && x.part().cursor.empty());
+}
+
+CAF_TEST(a part without a cursor ends the export before the fence) {
+  export_core x{request_for(), term, 1, 0};
+  x.ask(false, start);
+  CAF_CHECK(x.answered(bytes{"a"}, {}, true).code == status::errored);
+  CAF_CHECK(x.turn_of(request_for()) == turn::again);
+}
+
+CAF_TEST(a copy that never catches up asks for the fence) {
+  export_core x{request_for(), term, 1, 1000};
+  auto parts = 1;
+  while (!take_part(x).wants_fence && parts < 1000)
+    ++parts;
+  CAF_CHECK_EQUAL(parts, 5 * 10 + 64);
+}
+
+CAF_TEST(writes to moving keys wait until the copy has made up for them) {
+  export_core x{request_for(), term, 1, 0};
+  take_part(x);
+  write(x, 10'000, 999);
+  write(x, 200);
+  CAF_CHECK(!x.holds(start));
+  write(x, 100);
+  CAF_CHECK(x.holds(start));
+  take_part(x);
+  CAF_CHECK(x.holds(start));
+  take_part(x);
+  CAF_CHECK(!x.holds(start));
+  write(x, 10'000);
+  take_part(x, true);
+  CAF_CHECK(!x.holds(start));
+}
+
+CAF_TEST(each wait is short and none follows a silent copy) {
+  export_core x{request_for(), term, 1, 0};
+  take_part(x);
+  write(x, 10'000);
+  CAF_CHECK(x.holds(start) && x.holds(start + 199ms) && !x.holds(start + 200ms));
+  CAF_CHECK(x.holds(start + 300ms) && !x.holds(start + 400ms) && !x.holds(start + 1h));
+}
+
+CAF_TEST(an export ends after too many changes without a request) {
+  export_core x{request_for(), term, 1, 0};
+  entry next;
+  next.payload = bytes{std::string(1 << 20, 'w')};
+  for (auto round = 0; round < 2; ++round) {
+    take_part(x);
+    for (auto i = 0; i < 127; ++i)
+      x.note_committed(next);
+    CAF_CHECK(x.lives(term, {}));
+  }
+  x.note_committed(next);
+  CAF_CHECK(!x.lives(term, {}));
+}
