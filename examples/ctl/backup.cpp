@@ -1,16 +1,20 @@
 // Backups of a running cluster, their check, and the first log of a new cluster: see examples/server/handbook/backup.md.
+#include "../server/data_dir.hpp"
 #include "commands.hpp"
 #include "comparison.hpp"
 #include "folder_owner.hpp"
 #include "output.hpp"
+#include "survey.hpp"
 #include "web.hpp"
 
 #include <kommander/raft.hpp>
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <future>
 #include <iostream>
+#include <thread>
 
 #include <spdlog/fmt/chrono.h>
 #include <sys/stat.h>
@@ -22,7 +26,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-/// Attempts of a backup while partitions split or merge.
+/// Attempts of a backup while an operator splits or merges partitions.
 constexpr int attempts_max = 3;
 
 std::string time_text(std::uint64_t milliseconds) {
@@ -35,6 +39,71 @@ std::string path_of(partition_id id, const std::string& what) {
 
 // -- backup -----------------------------------------------------------------------------------------------------------
 
+/// Holds back automatic splits and merges while it exists. Without a pause, the check of the backup finds each operation.
+class resizing_hold {
+public:
+  /// Returns when the operations that have already begun are over, or make no progress.
+  explicit resizing_hold(session& cluster) : cluster_{cluster} {
+    auto before = map().paused;
+    if (auto paused = pause(); paused.code != status::success)
+      std::cerr << "automatic splits and merges go on during the backup: " << paused.reason << std::endl;
+    else // the node that answers may not have applied the entry yet
+      wait_until([&] { return map().paused != before; });
+    renewing_ = std::async(std::launch::async, [this, ended = end_.get_future()] {
+      while (ended.wait_for(renewal) == std::future_status::timeout)
+        pause();
+    });
+    for (const auto& operation : map().operations)
+      if (!is_over(operation.phase))
+        await(operation.id);
+  }
+
+private:
+  static constexpr std::chrono::seconds renewal = resizing_pause / 4;
+
+  partition_map map() {
+    return cluster_.read(get_partition_map{});
+  }
+
+  change_result pause() {
+    auto request = pause_resizing();
+    request.timeout = patience;
+    try {
+      return cluster_.read(request, 2 * patience);
+    } catch (const ending& end) {
+      change_result refusal;
+      refusal.reason = end.message;
+      return refusal;
+    }
+  }
+
+  /// False if the condition does not hold within some seconds.
+  static bool wait_until(const std::function<bool()>& condition) {
+    for (auto i = 0; i < 50; ++i, std::this_thread::sleep_for(renewal / 50.0))
+      if (condition())
+        return true;
+    return false;
+  }
+
+  void await(operation_id id) {
+    auto has_ended = [&] {
+      auto known = map();
+      return known.find(id) == nullptr || is_over(known.find(id)->phase);
+    };
+    while (!wait_until(has_ended)) {
+      auto judged = diagnose(cluster_);
+      if (std::ranges::count(judged.findings, finding_code::operation_stalled, &finding::code) > 0
+          || !judged.takes_writes())
+        return;
+      std::cerr << "waiting for the end of operation " << to_string(id) << std::endl;
+    }
+  }
+
+  session& cluster_;
+  std::future<void> renewing_; ///< Its destructor waits for the thread …
+  std::promise<void> end_;     ///< … which the destructor of this promise wakes before.
+};
+
 class backup_run {
 public:
   backup_run(const options& line, session& cluster) : line_{line}, cluster_{cluster} {}
@@ -43,6 +112,10 @@ public:
   result<backup_report> run() {
     copies_.clear();
     holds_.clear();
+    std::optional<resizing_hold> no_splits{std::in_place, cluster_};
+    get_status brief;
+    brief.partitions = {system_partition};
+    auto machine_name = cluster_.read(brief).machine_name;
     auto map = cluster_.read(get_partition_map{});
     total_ = 1 + static_cast<std::size_t>(std::ranges::count_if(map.partitions, [](const auto& each) {
                return each.state != partition_state::removed;
@@ -60,8 +133,9 @@ public:
         refuse(id, cluster_.name_of(from.node) + ": " + answer.reason);
     }
     holds_.clear();
+    no_splits.reset();
     progress_.show("check");
-    auto report = seal_backup(line_.folder, time);
+    auto report = seal_backup(line_.folder, time, machine_name);
     progress_.end();
     return report;
   }
@@ -106,7 +180,12 @@ private:
     show("states", copies_.size());
     std::string reasons;
     auto roster = cluster_.members().roster;
-    std::ranges::stable_sort(roster.members, {}, &member_info::read_only); // a read-only member may be far behind
+    // A read-only member or a new replica may be far behind, and a replica that moves away loses its log.
+    std::ranges::stable_sort(roster.members, {}, [&](const member_info& x) {
+      const auto& placement = partition != nullptr ? partition->placement : partition_placement{};
+      auto moves = !placement.former.empty() && !(placement.votes(x.id) && std::ranges::count(placement.former, x.id));
+      return x.read_only || x.role != member_role::voter || moves;
+    });
     for (const auto& member : roster.members) {
       if (partition != nullptr && !partition->placement.hosts(member.id))
         continue;
@@ -230,11 +309,21 @@ void back_up(const options& line) {
 }
 
 void restore(const options& line) {
-  const auto& path = line.wal_path;
-  folder_owner owner{path};
-  require_empty("--wal-path", path);
+  auto files = server::data_dir::at(line.data_dir);
+  if (auto locked = files ? files->lock() : result<done>{files.error()}; !locked)
+    throw ending{exit_status::refused, locked.error().message};
+  const auto& path = files->log();
+  folder_owner owner{line.data_dir};
+  folder_owner log_owner{path};
+  folder_owner store_owner{files->store()};
+  require_empty("--data-dir", path);
+  require_empty("--data-dir", files->store());
   auto is_own = false; // another process may have begun a log there during the check of the backup
-  auto log = [&] {
+  auto log = [&]() -> result<std::unique_ptr<wal>> {
+    // The empty folder tells the server that no store is lost.
+    for (const auto& made : {files->create(), server::make_private_folder(files->store())})
+      if (!made)
+        return made.error();
     auto was_empty = !may_hold_log(path);
     auto opened = wal_by_name(line.wal_adapter, path)();
     is_own = was_empty && opened.ok();
@@ -249,12 +338,14 @@ void restore(const options& line) {
     throw ending{exit_status::refused, report.error().message};
   }
   print_report(line, *report,
-               "The log in " + path + " begins a new cluster with the backup of " + time_text(report->milliseconds)
-                 + ".");
-  std::cerr << "\nStart " << first.name << " with this log and --raft-nodename " << first.name << " --initial-cluster "
-            << first.name << '@' << to_string(first.address) << ".\n"
-            << "No node may keep an old state (--kv-path). Start the other nodes with empty logs and --join "
-            << first.name << '@' << to_string(first.address) << ".\n";
+               "The log in " + line.data_dir + " begins a new cluster with the backup of "
+                 + time_text(report->milliseconds) + ".");
+  auto member = first.name + '@' + to_string(first.address);
+  auto machine = report->machine_name == server::ledger_machine ? " --machine ledger" : "";
+  std::cerr << "\nStart " << first.name << " with --data-dir " << line.data_dir << machine << " --raft-nodename "
+            << first.name << " --initial-cluster " << member << ".\n"
+            << "Start the other nodes with empty data directories, their own --raft-port, and --join " << member
+            << ".\n";
 }
 
 // -- check ------------------------------------------------------------------------------------------------------------
@@ -391,7 +482,7 @@ void compare_cluster(const options& line) {
   if (!is_complete)
     throw ending{exit_status::outcome_unknown,
                  "not all partitions were compared. A comparison needs a leader, the HTTP port of each node, and a "
-                 "state machine that exports its state; the ledger of kommander-server does not"};
+                 "state machine that exports its state; --machine ledger does not"};
 }
 
 } // namespace

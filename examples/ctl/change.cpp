@@ -98,7 +98,7 @@ change_result change(session& cluster, const options& line, const std::string& w
     check(what, accepted.error());
   auto result = *accepted;
   if (result.code == status::snapshot_required)
-    result.reason += " (--application-moves-data). kommander-server moves data with --kv-path";
+    result.reason += " (--application-moves-data). kommander-server moves data, except with --machine ledger";
   check(what, {result.code, result.reason});
   if (result.operation && result.phase != operation_phase::done)
     result = after_acceptance(what, [&] { return follow(cluster, what, result, line.timeout); });

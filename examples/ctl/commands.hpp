@@ -5,6 +5,15 @@
 
 namespace ctl {
 
+// The key-value store: store.cpp, lock.cpp
+void put_value(const options& line);
+void get_value(const options& line);
+void delete_value(const options& line);
+void list_values(const options& line);
+void watch_values(const options& line);
+void run_transaction(const options& line);
+void run_with_lock(const options& line);
+
 // The state of the cluster: look.cpp, top.cpp
 void show_status(const options& line);
 void show_members(const options& line);

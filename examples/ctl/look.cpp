@@ -31,6 +31,19 @@ column version_column(const survey& seen) {
   return {std::ranges::all_of(seen.nodes, is_first) ? "" : "VERSION", "machine_version", true};
 }
 
+/// Returns a column for sizes. The text shows it only if the state machine reports them.
+column size_column(const survey& seen) {
+  auto is_unknown = [](const auto& partition) { return partition.state_bytes == 0; };
+  return {std::ranges::all_of(seen.partitions, is_unknown) ? "" : "SIZE", "state_bytes", true};
+}
+
+value size_of(std::uint64_t size) {
+  auto unit = 1;
+  while (unit < 4 && size >> (10 * unit) >= 10'000)
+    ++unit;
+  return value{size}.shown_as(size == 0 ? "" : std::to_string(size >> (10 * unit)) + " " + "BKMGT"[unit] + "iB");
+}
+
 table members_table(const survey& seen) {
   table result{{{"MEMBER", "name"},
                 {"STATE", "state"},
@@ -42,6 +55,7 @@ table members_table(const survey& seen) {
                 {"", "address"},
                 {"", "id"},
                 version_column(seen),
+                size_column(seen),
                 {"MAINTENANCE", "maintenance"}},
                {}};
   auto has_zones = std::ranges::any_of(seen.nodes, [](const auto& node) { return !node.member.zone.empty(); });
@@ -52,10 +66,13 @@ table members_table(const survey& seen) {
   for (const auto& node : seen.nodes) {
     auto id = node.member.id;
     auto leads = std::ranges::count(seen.partitions, id, &partition_view::leader);
+    std::uint64_t size = 0;
+    for (const auto& replica : node.status.partitions)
+      size += replica.state_bytes;
     result.rows.push_back({seen.name_of(id), shown(node.state), to_string(node.member.role),
                            static_cast<std::uint64_t>(leads), node.status.partitions.size(), node.member.zone,
                            address_of(node.member.client), address_of(node.member.address), id.value(),
-                           std::uint64_t{node.member.machine_version}, node.member.maintenance});
+                           std::uint64_t{node.member.machine_version}, size_of(size), node.member.maintenance});
   }
   return result;
 }
@@ -108,6 +125,7 @@ table partitions_table(const survey& seen, const std::vector<const partition_vie
                 {"LAST ENTRY", "last_entry", true},
                 {"LAG", "lag", true},
                 version_column(seen),
+                size_column(seen),
                 {"KEYS", "keys"}},
                {}};
   for (const auto* x : partitions) {
@@ -118,7 +136,7 @@ table partitions_table(const survey& seen, const std::vector<const partition_vie
                .shown_as(std::to_string(x->info->range.first) + "-" + std::to_string(x->info->range.last));
     result.rows.push_back({x->partition.value(), condition_of(*x), x->leader ? seen.name_of(x->leader) : "",
                            value::array({voters.begin(), voters.end()}), last_entry_of(*x), lag_of(*x), version_of(*x),
-                           keys});
+                           size_of(x->state_bytes), keys});
   }
   return result;
 }

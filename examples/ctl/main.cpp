@@ -21,9 +21,10 @@ std::string json_of(const ctl::ending& end) {
 int main(int argc, char** argv) {
   // Log lines of the library must not mix with the output of a command.
   spdlog::set_default_logger(spdlog::stderr_logger_mt("kommanderctl"));
-  spdlog::default_logger()->set_level(spdlog::level::err);
+  spdlog::default_logger()->sinks().front()->set_level(spdlog::level::warn); // its loggers have levels of their own
   std::signal(SIGXFSZ, SIG_IGN); // a write beyond `ulimit -f` then returns an error
-  auto wants_json = std::count(argv, argv + argc, std::string_view{"--json"}) > 0; // also in a wrong command line
+  auto** dashes = std::find(argv, argv + argc, std::string_view{"--"});
+  auto wants_json = std::count(argv, dashes, std::string_view{"--json"}) > 0; // also in a wrong command line
   try {
     auto options = ctl::parse(argc, argv);
     options.run(options);

@@ -1,5 +1,6 @@
 #include "options.hpp"
 
+#include "../kv/json.hpp"
 #include "commands.hpp"
 #include "completion.hpp"
 
@@ -16,6 +17,7 @@ using namespace kommander;
 
 namespace {
 
+constexpr const char* using_keys = "Use the key-value store";
 constexpr const char* seeing = "See the cluster";
 constexpr const char* moving = "Move leaders, change members";
 constexpr const char* changing = "Change partitions";
@@ -26,6 +28,8 @@ constexpr const char* storing = "The log of a stopped node";
 constexpr const char* for_shell = "Shell";
 
 constexpr const char* examples = R"(Examples:
+  kommanderctl put users/ann Ann              then: kommanderctl get users/ann
+  kommanderctl lock locks/report -- ./report  one such command runs at a time
   kommanderctl --node 10.0.0.1:7101 status    one node is enough: it names the others
   export KOMMANDER_NODES=10.0.0.1:7101,10.0.0.2:7101   instead of --node
   kommanderctl maintenance on n2              before n2 is stopped for maintenance
@@ -125,6 +129,9 @@ public:
   }
 
   void declare_all() {
+    declare_keys();
+    declare_prefixes();
+    declare_lock();
     declare_look();
     declare_nodes();
     declare_map();
@@ -176,7 +183,7 @@ private:
 
   void add_moves_data(CLI::App& command) {
     command.add_flag("--application-moves-data", out_.application_moves_data,
-                     "Only the owner of the keys changes. The application moves their data");
+                     "Only the owner of the keys changes; for state machines that cannot move data");
   }
 
   static void add_folder(CLI::App& command, const char* name, std::string& path, const char* text) {
@@ -187,6 +194,86 @@ private:
     command.add_option(name, adapter, "auto, segment, rocksdb or sqlite (default: " + adapter + ")")
       ->check(CLI::IsMember({"auto", "segment", "rocksdb", "sqlite"}))
       ->option_text("NAME");
+  }
+
+  void add_ttl(CLI::App& command, const char* text) {
+    auto take = [this](const std::string& seconds) {
+      try {
+        out_.store.ttl = kv::web::read_ttl(seconds);
+      } catch (const failure& why) {
+        throw CLI::ValidationError{"--ttl", why.message};
+      }
+    };
+    command.add_option_function<std::string>("--ttl", take, text)->option_text("SECONDS");
+  }
+
+  CLI::Option* add_if_revision(CLI::App& command) {
+    auto take = [this](const std::string& digits) {
+      auto expected = kv::web::revision_of(digits);
+      if (!expected)
+        throw CLI::ValidationError{"--if-revision", "\"" + digits + "\" is no revision. Use that of get --json"};
+      out_.store.expected = expected->value();
+    };
+    return command.add_option_function<std::string>("--if-revision", take, "Only if the key has this revision")
+      ->option_text("REVISION");
+  }
+
+  void declare_keys() {
+    auto& put = add(using_keys, "put", "Write a key", put_value);
+    put.add_option("KEY", out_.key, "Key, such as users/ann")->required();
+    put.add_option_function<std::string>(
+      "VALUE", [this](const std::string& text) { out_.store.value = text; }, "Its value. -: standard input");
+    put.add_option("--file", out_.store.file, "File with the value, instead of VALUE")->option_text("FILE");
+    put
+      .add_flag_callback(
+        "--if-absent", [this] { out_.store.expected = 0; }, "Only if the key does not exist")
+      ->excludes(add_if_revision(put));
+    add_ttl(put, "The key is removed after this time");
+    add(using_keys, "get", "Print the value of a key. Exit status 1: it is absent", get_value)
+      .add_option("KEY", out_.key, "Key to read")
+      ->required();
+    auto& removal = add(using_keys, "del", "Remove a key. Exit status 1: it is absent", delete_value);
+    removal.add_option("KEY", out_.key, "Key to remove")->required();
+    add_if_revision(removal);
+    auto& work = add(using_keys, "txn", "Change several keys of one folder together", run_transaction);
+    work.add_option("JSON", out_.text, "The transaction (default: standard input)");
+    work.footer(R"(Example:
+  kommanderctl txn '{"expect": [{"key": "users/bob", "exists": false}],
+    "put": [{"key": "users/bob", "value": "Bob"}], "delete": ["users/ann"]}'
+Options of all commands: kommanderctl --help)");
+    for (auto* command : {&put, &removal, &work})
+      command
+        ->add_option("--idempotency-key", out_.store.idempotency_key, "A repetition with this text changes nothing")
+        ->check([](const std::string& text) { return text.empty() ? "the text is empty" : std::string{}; })
+        ->option_text("TEXT");
+  }
+
+  void declare_prefixes() {
+    auto& listing = add(using_keys, "list", "Print the keys with a prefix, and their values", list_values);
+    listing.add_flag("--keys-only", out_.store.keys_only, "Leave the values out");
+    auto& watching = add(using_keys, "watch", "Print each change of the keys with a prefix", watch_values);
+    watching.add_flag("--exact", out_.store.exact, "PREFIX is the only key");
+    watching.add_option("--position", out_.store.position, "Continue after this position, from watch --json")
+      ->option_text("POSITION");
+    for (auto* command : {&listing, &watching}) {
+      command->add_option("PREFIX", out_.key, "Beginning of the keys (default: all keys)");
+      command->add_option("--count", out_.lines, "End after this number of lines")->option_text("NUMBER");
+    }
+  }
+
+  void declare_lock() {
+    auto& locking = add(using_keys, "lock", "Hold a lock while a command runs: lock NAME -- COMMAND", run_with_lock);
+    locking.add_option("NAME", out_.key, "Key of the lock, such as locks/report")->required();
+    add_ttl(locking, "Time for which a dead holder keeps the lock (default: 15)");
+    locking
+      .add_option_function<double>(
+        "--wait", [this](double seconds) { out_.store.wait.emplace(seconds); },
+        "Exit with 1 if the lock is not free in this time (default: no limit)")
+      ->check(CLI::Range(0.0, 1e8))
+      ->option_text("SECONDS");
+    locking.footer("COMMAND gets the fencing token in KOMMANDER_LOCK_TOKEN, and gives the exit status.\n"
+                   "If the lease is not renewed in time, COMMAND is ended, and the exit status is 3.\n"
+                   "Options of all commands: kommanderctl --help");
   }
 
   void declare_look() {
@@ -317,7 +404,7 @@ private:
     creation.add_option("NODE", raw_.members, "First node of the new cluster with its Raft port: name@host:port")
       ->expected(1)
       ->required();
-    creation.add_option("--wal-path", out_.wal_path, "New folder for the log of this node")
+    creation.add_option("--data-dir", out_.data_dir, "New data directory of this node")
       ->required()
       ->option_text("FOLDER");
     add_adapter(creation, "--wal-adapter", out_.wal_adapter);
@@ -325,7 +412,7 @@ private:
 
   void declare_recovery() {
     auto add_log = [this](CLI::App& command) {
-      add_folder(command, "--wal-path", out_.wal_path, "Folder of the log, as for the server");
+      add_folder(command, "--data-dir", out_.data_dir, "Data directory, as for the server");
       add_adapter(command, "--wal-adapter", out_.wal_adapter);
       command.add_option("--members", raw_.members, "All voters with their Raft ports: name@host:port,...")
         ->delimiter(',')
@@ -340,10 +427,9 @@ private:
       ->required()
       ->option_text("TEXT");
     recovery.add_flag("--force", out_.force, "Recover even if a majority may be alive, or this log may lack entries");
-    auto& copying = add(storing, "copy-log", "Copy a log to a new folder, for another storage adapter", copy_log);
-    add_folder(copying, "--wal-path", out_.wal_path, "Folder of the log. It is not changed");
+    auto& copying = add(storing, "copy-log", "Replace a log by its copy for another storage adapter", copy_log);
+    add_folder(copying, "--data-dir", out_.data_dir, "Data directory, as for the server");
     add_adapter(copying, "--wal-adapter", out_.wal_adapter);
-    add_folder(copying, "--to-path", out_.target_path, "New folder for the copy");
     add_adapter(copying, "--to-adapter", out_.target_adapter);
   }
 
@@ -358,7 +444,21 @@ private:
   throw ending{exit_status::wrong_usage, message};
 }
 
+/// Takes the words after "--" if the command is `lock`, and returns the number of the others. CLI11 would change "[a,b]".
+int take_command(const CLI::App& app, int argc, char** argv, options& out) {
+  auto** dashes = std::find(argv + 1, argv + argc, std::string_view{"--"});
+  auto** name = std::find_if(argv + 1, dashes, [&](const char* word) {
+    return !app.get_subcommands([=](const CLI::App* command) { return command->get_name() == word; }).empty();
+  });
+  if (dashes == argv + argc || name == dashes || *name != std::string_view{"lock"})
+    return argc;
+  out.store.command.assign(dashes + 1, argv + argc);
+  return static_cast<int>(dashes - argv);
+}
+
 void apply(const raw_options& raw, options& out) {
+  if (out.run == run_with_lock && out.store.command.empty())
+    refuse("lock needs a command: kommanderctl lock NAME -- COMMAND\nSee: kommanderctl lock --help");
   out.timeout = std::chrono::seconds{raw.timeout};
   for (const auto& text : raw.nodes) {
     auto where = parse_endpoint(text.substr(text.find('@') + 1)); // members may be copied with their names
@@ -393,7 +493,7 @@ void apply(const raw_options& raw, options& out) {
 } // namespace
 
 options parse(int argc, char** argv) {
-  CLI::App app{"Shows and changes a Kommander cluster, through the client port of any node.", "kommanderctl"};
+  CLI::App app{"Uses, shows and changes a Kommander cluster, through the client port of any node.", "kommanderctl"};
   app.formatter(std::make_shared<command_help>());
   app.set_version_flag("--version", "kommanderctl " KOMMANDER_VERSION, "Print the version and exit");
   raw_options raw;
@@ -404,6 +504,7 @@ options parse(int argc, char** argv) {
   commands.declare_all();
   app.require_subcommand(1);
   app.footer(examples);
+  argc = take_command(app, argc, argv, out);
   try {
     app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {

@@ -12,6 +12,20 @@
 
 namespace ctl {
 
+/// Options of the commands for the key-value store. Their key or prefix is `options::key`.
+struct key_options {
+  std::optional<std::string> value;      ///< Put: the value. "-": standard input.
+  std::string file;                      ///< Put: file with the value.
+  std::optional<std::uint64_t> expected; ///< Revision that the key must have. 0: the key must be absent.
+  std::chrono::milliseconds ttl{0};      ///< Length of a new lease. 0: none, or the default of `lock`.
+  std::string idempotency_key;
+  bool keys_only = false;                            ///< True if `list` leaves the values out.
+  bool exact = false;                                ///< True if `watch` has a key instead of a prefix.
+  std::string position;                              ///< Place after which `watch` continues. Empty: now.
+  std::optional<std::chrono::duration<double>> wait; ///< Maximum wait for a lock. Unset: unlimited.
+  std::vector<std::string> command;                  ///< Lock: the program and its arguments.
+};
+
 /// Options and arguments of all commands. A command uses those that it declares.
 struct options {
   access where;
@@ -42,20 +56,20 @@ struct options {
   double interval = 2;     ///< Seconds between two pages of `top`.
   std::uint64_t pages = 0; ///< Pages of `top`. 0: without end on a terminal, otherwise one.
 
-  std::uint64_t lines = 0;       ///< Maximum lines of `events` and `log`. 0: unlimited.
+  std::uint64_t lines = 0;       ///< Maximum lines of `events`, `log`, `list` and `watch`. 0: unlimited.
   std::uint64_t first_index = 1; ///< First entry of `log`.
   bool follows = false;          ///< True if `log` waits for new entries.
 
-  std::string target_path;                ///< Folder of a copy.
   std::string target_adapter = "segment"; ///< As `wal_adapter`.
   std::string wal_adapter = "auto";       ///< A name for `wal_by_name`.
-  std::string wal_path;
+  std::string data_dir;
   kommander::node_id survivor;                ///< Node that owns the log.
   std::vector<kommander::named_node> members; ///< Voters of a cluster without a majority.
   std::string reason;
   std::string folder; ///< Folder of a backup.
   std::string http_token_file;
   bool force = false;
+  key_options store;
 
   void (*run)(const options&) = nullptr; ///< The command. Throws `ending` unless it succeeds.
 };

@@ -198,4 +198,18 @@ std::string session::name_of(node_id id) {
   return member != nullptr && !member->name.empty() ? member->name : to_string(id);
 }
 
+// -- keys -----------------------------------------------------------------------------------------------------------
+
+client_actor session::start_client() {
+  client_config settings{.nodes = {}, .security = access_.security, .connect_timeout = patience};
+  std::lock_guard lock{guard_};
+  for (const auto& where : known_)
+    if (std::ranges::count(settings.nodes, where, &client_node::address) == 0)
+      settings.nodes.push_back({.address = where});
+  auto client = spawn_client(system_, std::move(settings));
+  if (!client)
+    throw ending{exit_status::wrong_usage, client.error().message};
+  return *client;
+}
+
 } // namespace ctl

@@ -81,6 +81,15 @@ public:
   template <class Request>
   kommander::answer_of<Request> read(const Request& request, std::chrono::milliseconds timeout = patience);
 
+  // -- keys -----------------------------------------------------------------------------------------------------------
+
+  /// Starts a client for all known client ports. It needs an exit message before the end of this object. Throws `ending`.
+  kommander::client_actor start_client();
+
+  caf::actor_system& actors() noexcept {
+    return system_;
+  }
+
 private:
   struct config : caf::actor_system_config {
     config();

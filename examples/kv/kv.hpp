@@ -20,6 +20,8 @@ inline constexpr std::size_t transaction_keys_max = 256;                   ///< 
 inline constexpr std::size_t lease_keys_max = 256;                         ///< Keys of one lease.
 inline constexpr std::size_t page_items_max = 1000;                        ///< Items of one page of a list.
 inline constexpr std::size_t page_bytes_max = std::size_t{2} << 20;        ///< A page ends after this size.
+inline constexpr std::size_t open_lists_max = 64; ///< Unanswered lists of one client; not a rule of the nodes.
+inline constexpr std::chrono::milliseconds ttl_max = std::chrono::days{3650}; ///< Length of a lease, from 1 ms.
 inline constexpr std::size_t idempotency_key_bytes_max = 255;
 inline constexpr std::chrono::hours idempotency_time{24}; ///< Time for which the store remembers an idempotency key.
 
@@ -55,10 +57,12 @@ struct change {
 KOMMANDER_FIELDS(change, key, value, lease)
 
 /// Changes that take effect together, if all expectations hold. All keys need the same folder: the part before the last '/'.
+/// Of several changes of one key, the last one counts. The removal of an absent key is allowed, and watches report it.
 struct transaction {
   std::vector<expectation> expected = {};
   std::vector<change> changes = {};
   /// Above 0: the transaction begins a lease of this length, which holds each of its written keys that names no lease.
+  /// Such a lease also ends when its last key leaves it.
   std::chrono::milliseconds ttl{0};
   /// If set, a repetition within `idempotency_time`, in the same folder, changes nothing and gets the first success.
   std::string idempotency_key = {};
@@ -91,8 +95,9 @@ struct lease_info {
   lease_id id;
   std::chrono::milliseconds ttl{0};       ///< Length, which each renewal begins again.
   std::chrono::milliseconds remaining{0}; ///< Estimate.
-  std::vector<std::string> keys = {};
+  std::vector<std::string> keys = {};     ///< Ascending. Only `inspect` tells them.
 };
+KOMMANDER_FIELDS(lease_info, id, ttl, remaining, keys)
 
 struct list_request {
   std::string prefix = {};            ///< Any beginning of keys. Empty: all keys.
@@ -109,7 +114,7 @@ struct page {
 /// Cause of a `status::refused`. Nothing has changed.
 enum class refusal : std::uint8_t {
   none,       ///< The failure has another status.
-  missing,    ///< The key does not exist, but the request needs it.
+  missing,    ///< The key does not exist, but the request reads it, or expects a revision above 0.
   changed,    ///< The key has another revision than expected, or exists against the expectation.
   no_lease,   ///< The lease has ended, or never existed.
   lease_full, ///< The lease has `lease_keys_max` keys.
@@ -137,7 +142,8 @@ struct watch_request {
 };
 
 /// Receives the news of a watch, one at a time: the next ones follow the call of `more`, which any thread may make. The watch
-/// misses no write that begins after the first news. A failure ends it; with `snapshot_required`, the position is too old.
+/// misses no write that begins after the first news. A failure ends it, also before that call. With `snapshot_required`, the
+/// position is too old. The listener runs on a thread that actors share, and must not block.
 using watch_listener = std::function<void(kommander::result<news> next, std::function<void()> more)>;
 
 /// Running watch. It ends with the last copy of this value.

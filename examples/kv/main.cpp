@@ -1,7 +1,6 @@
 /// kv: three nodes in one process with the replicated store of this folder. Clients count with compare-and-set while
-/// partitions are split and merged. At the end, each counter on each node equals the number of acknowledged counts.
-#include "machine.hpp"
-#include "store.hpp"
+/// partitions are split and merged. At the end, each node reports for each counter the number of acknowledged counts.
+#include "kv.hpp"
 
 #include <kommander/testing/in_process_network.hpp>
 
@@ -10,6 +9,7 @@
 #include <atomic>
 #include <filesystem>
 #include <iostream>
+#include <map>
 #include <thread>
 
 using namespace kommander;
@@ -30,6 +30,18 @@ struct node {
   raft_actor raft;
 };
 
+result<raft_actor> start_node(caf::actor_system& system, const raft_config& config, raft_parts parts,
+                              const std::string& folder) {
+  auto rows = open_store(system, {.folder = folder}, kv::rules());
+  if (!rows)
+    return rows.error();
+  auto started = spawn_raft(system, config, std::move(parts), *rows);
+  if (!started)
+    return started;
+  auto leases = rows->serve_deadlines(*started);
+  return leases ? started : leases.error();
+}
+
 /// Returns no nodes if one of them cannot start.
 std::vector<node> start_nodes(caf::actor_system& system, const std::filesystem::path& folder) {
   auto network = in_process_network::make();
@@ -41,10 +53,8 @@ std::vector<node> start_nodes(caf::actor_system& system, const std::filesystem::
     auto config = raft_config::quick();
     config.node_name = each.name;
     config.log_level = "warn";
-    auto machine = kv::spawn_machine(system, folder / each.name);
-    auto started = machine
-                     ? spawn_raft(system, config, {memory_wal(), in_process_transport(network), members}, *machine)
-                     : result<raft_actor>{machine.error()};
+    auto started =
+      start_node(system, config, {memory_wal(), in_process_transport(network), members}, folder / each.name);
     if (!started) {
       std::cerr << started.error().message << '\n';
       return {};
@@ -66,11 +76,12 @@ struct tally {
 bool count(const kv::store& store, const std::string& key) {
   for (;;) {
     auto found = store.get(key);
-    if (!found)
+    if (!found && kv::refusal_of(found.error()) != kv::refusal::missing)
       return false;
-    auto next = found->exists ? std::stoull(found->value) + 1 : 1;
-    auto written = store.compare_and_set(key, found->changed, std::to_string(next));
-    if (!written || written->applied)
+    auto before = found ? *found : kv::item{key, "0"};
+    auto next = std::to_string(std::stoull(before.value) + 1);
+    auto written = store.commit(kv::transaction{}.expect(key, before.changed).put(key, next));
+    if (written || kv::refusal_of(written.error()) != kv::refusal::changed)
       return written.ok();
   }
 }
@@ -89,15 +100,16 @@ tally count_all(const kv::store& store, std::uint64_t begin, const std::atomic<b
 }
 
 /// Returns the number of counters, over all nodes, that differ from the acknowledged counts.
-std::size_t compare(const std::vector<node>& nodes, const tally& expected) {
+std::size_t compare(caf::actor_system& system, const std::vector<node>& nodes, const tally& expected) {
   std::size_t wrong = 0;
   for (const auto& each : nodes) {
-    kv::store replica{each.raft};
-    replica.replicas = read_policy::follower; // the node first applies all acknowledged entries
+    auto client = spawn_client(system, {.nodes = {{.name = each.name, .local = each.raft}}}).value();
+    kv::store store{system, client};
     for (const auto& [key, number] : expected.acknowledged) {
-      auto found = replica.get(key);
+      auto found = store.get(key);
       wrong += found && found->value == std::to_string(number) ? 0 : 1;
     }
+    caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
   }
   return wrong;
 }
@@ -118,7 +130,7 @@ int run(caf::actor_system& system, const std::vector<node>& nodes) {
   auto client = spawn_client(system, reach);
   if (!client || !call(nodes[0].raft, join{}))
     return EXIT_FAILURE;
-  kv::store store{*client};
+  kv::store store{system, *client};
   std::atomic<bool> ends{false};
   std::vector<tally> tallies(clients);
   std::vector<std::thread> threads;
@@ -138,7 +150,7 @@ int run(caf::actor_system& system, const std::vector<node>& nodes) {
     sum.failed += tallies[i].failed;
     sum.longest_wait = std::max(sum.longest_wait, tallies[i].longest_wait);
   }
-  auto wrong = compare(nodes, sum);
+  auto wrong = compare(system, nodes, sum);
   std::cout << counted << " counted, " << sum.failed << " not; longest wait of a client " << sum.longest_wait.count()
             << " ms; " << wrong << " of " << sum.acknowledged.size() * nodes.size() << " counters wrong\n";
   caf::anon_send_exit(*client, caf::exit_reason::user_shutdown);

@@ -2,8 +2,33 @@ if(NOT TARGET kommander-server)
   kommander_skip(kv "it tests an example, which KOMMANDER_EXAMPLES=ON builds")
   return()
 endif()
-kommander_tests(kv SOURCES disk_test.cpp machine_test.cpp registers_test.cpp server_test.cpp short_log_test.cpp store_test.cpp
+set(page "${PROJECT_SOURCE_DIR}/examples/kv/README.md")
+set(code "${CMAKE_CURRENT_BINARY_DIR}/kv_readme.inc")
+add_custom_command(
+  OUTPUT "${code}"
+  COMMAND awk "/^```cpp/ { on = 1; next } /^```/ { on = 0 } on" "${page}" > "${code}"
+  DEPENDS "${page}"
+  VERBATIM)
+kommander_tests(kv SOURCES
+                growth_test.cpp
+                leases_test.cpp
+                readme_test.cpp
+                registers_test.cpp
+                rules_test.cpp
+                store_test.cpp
+                watch_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/child.cpp"
                 LINK cluster_fixture kommander_kv kommander_linearizability kommander REAL_TIME)
-target_compile_definitions(test-kv PRIVATE KOMMANDER_SERVER="$<TARGET_FILE:kommander-server>")
-add_dependencies(test-kv kommander-server)
+target_sources(test-kv PRIVATE "${code}")
+target_include_directories(test-kv PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
+
+# watch_test.cpp runs the example of this page.
+set(watches_page "${PROJECT_SOURCE_DIR}/examples/kv/watches.md")
+set(watches_code "${CMAKE_CURRENT_BINARY_DIR}/watches_example.inc")
+add_custom_command(
+  OUTPUT "${watches_code}"
+  COMMAND awk "BEGIN { print \"\\043pragma once\" } /^```cpp/ { on = 1; next } /^```/ { on = 0 } on" "${watches_page}" > "${watches_code}"
+  DEPENDS "${watches_page}"
+  VERBATIM)
+target_sources(test-kv PRIVATE "${watches_code}")
+target_include_directories(test-kv PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")

@@ -1,4 +1,4 @@
-/// The store on clusters: its functions, leases, and watches while nodes fail and partitions are divided.
+/// The store on clusters: its functions and limits, clients with one node, lists, and data that move.
 #define CAF_SUITE kv
 
 #include "tests/support/system_config.hpp"
@@ -6,7 +6,11 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <future>
+
+#include "examples/kv/messages.hpp"
 #include "kommander/testing/in_process_network.hpp"
+#include "tests/support/eventually.hpp"
 
 using namespace kv_test;
 using namespace std::chrono_literals;
@@ -15,76 +19,130 @@ namespace {
 
 constexpr partition_id one{1};
 
-/// Uses each function once.
-void use_all(const kv::store& store) {
-  CAF_REQUIRE(store.put("users/ann", "Ann"));
-  auto ann = store.get("users/ann");
-  CAF_REQUIRE(ann && ann->exists);
-  CAF_CHECK_EQUAL(ann->value, "Ann");
-  auto swapped = store.compare_and_set("users/ann", ann->changed, "Anna");
-  CAF_REQUIRE(swapped && swapped->applied);
-  CAF_CHECK(store.get("users/ann")->changed == swapped->changed);
-  auto refused = store.compare_and_set("users/ann", ann->changed, "Anne");
-  CAF_CHECK(refused && !refused->applied);
-  auto created = store.compare_and_set("users/bob", {}, "Bob");
-  CAF_REQUIRE(created && created->applied);
-  auto moved =
-    store.commit(kv::transaction{}.expect("users/bob", created->changed).remove("users/bob").put("users/rob", "Bob"));
-  CAF_CHECK(moved && moved->applied);
-  CAF_CHECK(!store.commit(kv::transaction{}.put("users/eve", "Eve").put("pets/eve", "Eve")));
-  CAF_CHECK(!store.put("users/eve", "Eve", -1ms));
-  auto all = store.scan("users/", {}, 1);
-  CAF_REQUIRE(all && all->items.size() == 1);
-  CAF_CHECK_EQUAL(all->items[0].value, "Anna");
-  all = store.scan("users/", "users/ann");
-  CAF_REQUIRE(all && all->items.size() == 1);
-  CAF_CHECK_EQUAL(all->items[0].key, "users/rob");
-  CAF_REQUIRE(store.remove("users/rob"));
-  auto news = store.changes("users/", all->latest);
-  CAF_REQUIRE(news && news->items.size() == 1);
-  CAF_CHECK(news->items[0].key == "users/rob" && !news->items[0].exists);
-}
-
 template <class T>
-void check(const result<T>& x) {
-  if (!x)
-    CAF_FAIL(to_string(x.error().code) << ": " << x.error().message);
+status code_of(const result<T>& x) {
+  return x ? status::success : x.error().code;
 }
 
-/// Reads the changes of a folder in which the values of one key count from 1.
-class watcher {
-public:
-  watcher(const kv::store& store, std::string folder) : store_{store}, folder_{std::move(folder)} {}
+/// Uses each function of a `kv::store` or of the fixture.
+template <class Store>
+void use_all(Store& store) {
+  must(store.put("users/ann", "Ann"));
+  auto ann = must(store.get("users/ann"));
+  CAF_CHECK_EQUAL(ann.value, "Ann");
+  auto swap = kv::transaction{}.expect("users/ann", ann.changed).put("users/ann", "Anna");
+  auto swapped = must(store.commit(swap));
+  CAF_CHECK(must(store.get("users/ann")).changed == swapped.changed && swapped.changed > ann.changed);
+  CAF_CHECK(refusal_in(store.commit(swap)) == kv::refusal::changed);
+  auto create = kv::transaction{.idempotency_key = "first"}.expect("users/bob", {}).put("users/bob", "Bob");
+  auto created = must(store.commit(create));
+  must(
+    store.commit(kv::transaction{}.expect("users/bob", created.changed).remove("users/bob").put("users/rob", "Bob")));
+  auto again = must(store.commit(create));
+  CAF_CHECK(again.repeated && !created.repeated && again.changed == created.changed && again.lease.empty());
+  CAF_CHECK(refusal_in(store.get("users/bob")) == kv::refusal::missing);
+  auto first = must(store.list({.prefix = "users/", .limit = 1}));
+  CAF_CHECK(first.items.size() == 1 && first.items[0].value == "Anna");
+  auto second = must(store.list({"users/", first.next.value()}));
+  CAF_CHECK(second.items.size() == 1 && second.items[0].key == "users/rob" && !second.next);
+  must(store.remove("users/rob"));
+  CAF_CHECK(refusal_in(store.remove("users/rob")) == kv::refusal::missing);
 
-  void poll() {
-    auto news = store_.changes(folder_, since_, 20);
-    check(news);
-    since_ = news->latest;
-    for (const auto& each : news->items)
-      CAF_REQUIRE_EQUAL(each.value, std::to_string(++seen));
+  auto lease = must(store.grant("workers/", 1h)).id;
+  must(store.commit(kv::transaction{}.put("workers/1", "x", lease)));
+  CAF_CHECK(must(store.renew(lease)).ttl == 1h);
+  CAF_CHECK(must(store.inspect(lease)).keys == std::vector<std::string>{"workers/1"});
+  must(store.revoke(lease));
+  CAF_CHECK(refusal_in(store.get("workers/1")) == kv::refusal::missing);
+  for (const auto& gone : {lease, kv::lease_id{"no id"}})
+    for (auto why : {refusal_in(store.renew(gone)), refusal_in(store.inspect(gone)), refusal_in(store.revoke(gone))})
+      CAF_CHECK(why == kv::refusal::no_lease);
+}
+
+std::vector<std::string> all_keys(store_cluster& x, std::size_t limit) {
+  std::vector<std::string> keys;
+  for (std::optional<std::string> after{""}; after;) {
+    auto page = must(x.list({.after = *after, .limit = limit}));
+    for (const auto& each : page.items)
+      keys.push_back(each.key);
+    after = page.next;
   }
+  return keys;
+}
 
-  std::uint64_t seen = 0;
-
-private:
-  const kv::store& store_;
-  std::string folder_;
-  kv::revision since_;
-};
+std::size_t without_replica(store_cluster& x) {
+  auto placement = x.call(1, get_partition_map{})->find(one)->placement;
+  std::size_t number = 1;
+  while (placement.hosts(node_id{number}))
+    ++number;
+  return number;
+}
 
 } // namespace
 
 CAF_TEST(a client uses all functions of the store) {
-  store_cluster x;
-  use_all(x.store());
+  store_cluster x{{.partitions = 3}};
+  use_all(x);
+  x.check_replicas();
 }
 
-CAF_TEST(a transaction with the key of another folder is refused) {
+CAF_TEST(the client refuses a request beyond a limit without an entry) {
   store_cluster x;
-  auto written = x.call(
-    1, propose{.type = kv::transaction_type, .payloads = encode(kv::transaction{}.put("a/1", "x")), .key = "b/1"});
-  CAF_CHECK(!written && written.error().code == status::refused);
-  CAF_CHECK(!x.store().get("a/1")->exists);
+  auto before = x.status_of(x.leader_of(one)).last;
+  const std::string full(kv::value_bytes_max, 'v');
+  for (auto code : {code_of(x.commit(kv::transaction{}.put("users/eve", "Eve").put("pets/eve", "Eve"))),
+                    code_of(x.commit({})), code_of(x.put("users/eve", "Eve", -1ms)), code_of(x.put("", "x")),
+                    code_of(x.get("a\n")), code_of(x.get(std::string(kv::key_bytes_max + 1, 'k'))),
+                    code_of(x.grant("a/", kv::ttl_max + 1ms)), code_of(x.list({.limit = 0})),
+                    code_of(x.list({.limit = kv::page_items_max + 1})), code_of(x.list({.prefix = "\xff"}))})
+    CAF_CHECK_EQUAL(code, status::invalid_argument);
+  CAF_CHECK_EQUAL(code_of(x.put("a/1", full + "v")), status::payload_too_large);
+  CAF_CHECK_EQUAL(code_of(x.commit(kv::transaction{}.put("a/1", full).put("a/2", full))), status::payload_too_large);
+  CAF_CHECK(x.status_of(x.leader_of(one)).last == before);
+}
+
+CAF_TEST(the largest writes block no list and no split) {
+  store_cluster x;
+  auto folder = folder_in({key_hash_max / 2 + 1, key_hash_max}, std::string(1000, 'f'));
+  auto lease = must(x.grant(folder, 1h)).id;
+  kv::transaction many;
+  for (std::size_t i = 0; i < kv::transaction_keys_max; ++i)
+    many.put(folder + std::to_string(i), std::string(7000, 'v'), lease);
+  must(x.commit(many));
+  must(x.put(folder + "large", std::string(kv::value_bytes_max, 'v')));
+  must(x.put(folder + "larger", std::string(kv::value_bytes_max, 'v')));
+  must(x.call(1, split_partition(one)));
+  CAF_CHECK_EQUAL(all_keys(x, 1000).size(), kv::transaction_keys_max + 2);
+  must(x.revoke(lease));
+  CAF_CHECK_EQUAL(all_keys(x, 1000).size(), 2u);
+  x.check_replicas();
+}
+
+CAF_TEST(a raw proposal that breaks a rule is refused) {
+  store_cluster x;
+  auto put = encode(kv::wire::command{kv::transaction{}.put("a/1", "x")});
+  auto written = x.call(1, propose{.type = kv::wire::entry_type, .payloads = put, .key = "b/1"});
+  CAF_CHECK(refusal_in(written) == kv::refusal::invalid && !x.has("a/1"));
+  written = x.call(1, propose{.payloads = "Ann", .key = "a/1"});
+  CAF_CHECK(refusal_in(written) == kv::refusal::invalid && written.error().message.find("/v1/kv") != std::string::npos);
+  CAF_CHECK(x.call(1, query{.payload = bytes{"Ann"}, .key = "a/1"}).error().message.find("/v1/kv")
+            != std::string::npos);
+  must(x.put("a/1", "x"));
+}
+
+CAF_TEST(a manual proposal and a second payload cannot lower a revision also after a split) {
+  store_cluster x;
+  auto key = folder_in({key_hash_max / 2 + 1, key_hash_max}) + "x";
+  auto put = encode(kv::wire::command{kv::transaction{}.put(key, "raw")});
+  auto manual =
+    must(x.call(1, propose{.type = kv::wire::entry_type, .payloads = put, .auto_commit = false, .key = key}));
+  must(x.put(key, "x"));
+  must(x.remove(key));
+  must(x.call(1, split_partition(one)));
+  CAF_CHECK_EQUAL(code_of(x.call(1, commit_proposal{.ticket = manual.ticket, .key = key})), status::refused);
+  CAF_CHECK(!x.has(key));
+  auto both = x.answer(1, propose{.type = kv::wire::entry_type, .payloads = {put, put}, .key = key});
+  CAF_CHECK(both.results.size() == 2 && !both.results[0].refused && both.results[1].refused);
 }
 
 CAF_TEST(one node of the process is enough to use the store) {
@@ -93,24 +151,84 @@ CAF_TEST(one node of the process is enough to use the store) {
   caf::actor_system system{config};
   auto settings = raft_config::quick();
   settings.node_name = "n1";
-  auto machine = kv::spawn_machine(system, directory / "store");
-  CAF_REQUIRE(machine.ok());
+  auto rows = must(open_store(system, {.folder = directory / "store"}, kv::rules()));
   auto node =
-    spawn_raft(system, settings, {memory_wal(), in_process_transport(in_process_network::make()), {}}, *machine);
-  CAF_REQUIRE(node.ok() && call(*node, join{}));
-  kv::store store{*node};
+    must(spawn_raft(system, settings, {memory_wal(), in_process_transport(in_process_network::make()), {}}, rows));
+  must(rows.serve_deadlines(node));
+  must(call(node, join{}));
+  auto client = must(spawn_client(system, {.nodes = {{.name = "n1", .local = node}}}));
+  kv::store store{system, client, 2min};
   use_all(store);
-  CAF_REQUIRE(store.put("workers/1", "alive", 50ms)); // ends without another write
-  std::string story;
-  CAF_CHECK(store.watch("workers/", {}, [&, rounds = 0](const kv::answer& news) mutable {
-    for (const auto& each : news.items)
-      story += each.exists ? "put " : "removed";
-    return !story.ends_with("removed") && ++rounds < 1000;
-  }));
-  CAF_CHECK_EQUAL(story, "put removed");
-  store.replicas = read_policy::local;
-  CAF_CHECK(store.get("users/ann")->value == "Anna");
-  CAF_CHECK(call(*node, stop{}));
+  must(store.commit(kv::transaction{.ttl = 50ms}.put("workers/1", "alive")));
+  CAF_CHECK(test::eventually([&] { return refusal_in(store.get("workers/1")) == kv::refusal::missing; }));
+  std::promise<status> nested;
+  store.get("users/ann", [&](const result<kv::item>&) { nested.set_value(code_of(store.get("users/ann"))); });
+  CAF_CHECK_EQUAL(nested.get_future().get(), status::invalid_argument); // it would block a thread of CAF
+  CAF_CHECK(call(node, stop{}));
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+  CAF_CHECK(!store.put("users/ann", "late"));
+}
+
+CAF_TEST(a client of one node writes exactly once through failovers also without a replica there) {
+  for (auto has_replica : {true, false}) {
+    store_cluster x{{.nodes = 4, .adjust = [](raft_config& config) { config.replication_factor = 3; }}};
+    auto own = without_replica(x);
+    if (has_replica)
+      for (own = 1; own == without_replica(x) || own == x.leader_of(one);)
+        ++own;
+    x.store() = kv::store{*x.system, x.client_of({own})};
+    use_all(x);
+    x.network->set_faults({0, 0, 0, 2ms, 2ms});
+    for (auto round = 0; round < 10; ++round) {
+      auto key = "once/" + std::to_string(round);
+      auto victim = x.leader_of(one);
+      awaited<kv::committed> written;
+      x.store().commit(kv::transaction{}.expect(key, {}).put(key, "x"), written); // a second effect is a refusal
+      x.scheduler.run_for(1ms * round);
+      if (victim != own)
+        x.cut_power(victim);
+      auto made = must(x.wait(written));
+      CAF_CHECK(must(x.get(key)).changed == made.changed);
+      if (victim != own)
+        x.start_for_client(victim);
+      x.scheduler.run_for(2s);
+    }
+  }
+}
+
+CAF_TEST(requests above the limits of a client are refused as not applied) {
+  store_cluster x;
+  client_config reach{.nodes = {{.id = node_id{1}, .local = x.node(1)}}, .open_requests_max = 4, .seed = 99};
+  auto small = must(spawn_client(*x.system, reach));
+  x.network->set_faults({0, 0, 0, 5ms, 5ms});
+  std::vector<awaited<kv::committed>> writes(10);
+  for (std::size_t i = 0; i < writes.size(); ++i)
+    kv::store{*x.system, small}.commit(kv::transaction{}.put("a/" + std::to_string(i), "x"), writes[i]);
+  std::size_t refusals = 0;
+  for (std::size_t i = 0; i < writes.size(); ++i) {
+    auto code = code_of(x.wait(writes[i]));
+    refusals += code == status::proposal_queue_full ? 1 : 0;
+    CAF_CHECK_EQUAL(x.has("a/" + std::to_string(i)), code == status::success);
+  }
+  CAF_CHECK_EQUAL(refusals, 6u);
+  caf::anon_send_exit(small, caf::exit_reason::user_shutdown);
+  std::vector<awaited<kv::page>> lists(kv::open_lists_max + 1);
+  for (const auto& each : lists)
+    x.store().list({}, each);
+  for (const auto& each : lists)
+    CAF_CHECK_EQUAL(code_of(x.wait(each)), &each == &lists.back() ? status::proposal_queue_full : status::success);
+  must(x.list({}));
+}
+
+CAF_TEST(a write at a node without a leader fails as not applied) {
+  store_cluster x;
+  x.store() = kv::store{*x.system, x.client_of({1})};
+  must(x.put("a/1", "x"));
+  x.crash(2);
+  x.crash(3);
+  x.scheduler.run_for(30s);
+  CAF_CHECK(!x.get("a/1") && !x.list({}));
+  CAF_CHECK(outcome(code_of(x.put("a/1", "y"))) == proposal_outcome::not_applied);
 }
 
 CAF_TEST(logs are compacted and a new node receives the store) {
@@ -121,21 +239,18 @@ CAF_TEST(logs are compacted and a new node receives the store) {
     config.snapshot_chunk_bytes = 1000; // parts end within records
   };
   store_cluster x{options};
-  auto store = x.store();
   for (auto i = 0; i < 200; ++i) {
-    check(store.put("folder" + std::to_string(i % 5) + "/x", std::to_string(i)));
+    must(x.put("folder" + std::to_string(i % 5) + "/x", std::to_string(i)));
     x.scheduler.run_for(10ms);
   }
   CAF_CHECK(x.call(1, get_partition_status{one})->first > log_index{50});
   auto fourth = x.add_node();
   x.start_for_client(fourth);
-  check(x.call(fourth, join{}));
+  must(x.call(fourth, join{}));
   x.check_replicas();
-  query asked{one, encode(kv::question{kv::topic::item, "folder4/x", {}, {}, 1}), read_policy::local};
+  query asked{one, encode(kv::wire::question{kv::wire::read_key{"folder4/x"}}), read_policy::local};
   asked.forward = false;
-  auto found = decode<kv::answer>(x.call(fourth, asked)->answer);
-  CAF_REQUIRE(found && found->items.size() == 1);
-  CAF_CHECK_EQUAL(found->items[0].value, "199");
+  CAF_CHECK_EQUAL(must(decode<std::optional<kv::item>>(must(x.call(fourth, asked)).answer)).value().value, "199");
 }
 
 CAF_TEST(a value that fills a part moves without the values before it) {
@@ -145,137 +260,54 @@ CAF_TEST(a value that fills a part moves without the values before it) {
     config.proposal_queue_bytes_max = 20'000;
   };
   store_cluster x{options};
-  auto store = x.store();
-  std::string folder = "f";
-  while (route_key(folder + "/a") <= key_hash_max / 2)
-    folder += "f";
-  check(store.put(folder + "/a", std::string(4000, 'a')));
-  check(store.put(folder + "/b", std::string(18'000, 'b')));
-  check(x.call(1, split_partition(one)));
-  CAF_CHECK_EQUAL(store.get(folder + "/b")->value.size(), 18'000u);
+  auto folder = folder_in({key_hash_max / 2 + 1, key_hash_max});
+  must(x.put(folder + "a", std::string(4000, 'a')));
+  must(x.put(folder + "b", std::string(18'000, 'b')));
+  must(x.call(1, split_partition(one)));
+  CAF_CHECK_EQUAL(must(x.get(folder + "b")).value.size(), 18'000u);
 }
 
-CAF_TEST(a watch has each change once while leaders fail and keys move) {
-  store_cluster x;
-  auto store = x.store();
-  std::vector<std::string> folders;
-  for (auto i = 0; i < 8; ++i)
-    folders.push_back("folder" + std::to_string(i) + "/");
-  std::vector<watcher> watchers;
-  for (const auto& folder : folders)
-    watchers.emplace_back(store, folder);
-  std::uint64_t written = 0;
-  auto write_and_watch = [&](std::size_t times) {
-    for (std::size_t i = 0; i < times; ++i) {
-      ++written;
-      for (const auto& folder : folders)
-        check(store.put(folder + "x", std::to_string(written)));
-      watchers[written % watchers.size()].poll();
+CAF_TEST(a list has each key once and no write fails while partitions split and merge) {
+  testing::cluster_options options;
+  options.adjust = [](raft_config& config) { config.snapshot_chunk_bytes = 500; };
+  store_cluster x{options};
+  std::vector<std::string> keys;
+  for (auto i = 100; i < 160; ++i)
+    must(x.put(keys.emplace_back("folder" + std::to_string(i / 2) + "/" + std::to_string(i)), std::string(100, 'x')));
+  x.network->set_faults({0, 0, 0, 0ms, 4ms});
+  x.store() = kv::store{*x.system, x.client_of({2})};
+  std::size_t rounds = 0;
+  constexpr partition_id two{2}, three{3};
+  for (const auto& request : std::vector<change_partitions>{
+         split_partition(one), split_partition(two), merge_partitions(three, two), merge_partitions(one, three)}) {
+    auto ended = x.ask<change_result>(x.node(1), request);
+    for (; !ended->done(); ++rounds) {
+      CAF_REQUIRE(all_keys(x, 25) == keys);
+      must(x.put(keys[rounds * 7 % keys.size()], "y"));
     }
-  };
-  auto change = [&](const change_partitions& request) {
-    auto ended = x.ask<change_result>(x.node(x.up().front()), request);
-    for (; !ended->done(); x.scheduler.run_for(20ms))
-      write_and_watch(1);
     CAF_REQUIRE_EQUAL(x.await(ended).reason, "");
-    return x.await(ended).partition;
-  };
-  write_and_watch(10);
-  auto victim = x.leader_of(one);
-  x.cut_power(victim);
-  write_and_watch(10);
-  x.start_for_client(victim);
-  auto other = change(split_partition(one));
-  write_and_watch(10);
-  victim = x.leader_of(other);
-  x.cut_power(victim);
-  write_and_watch(10);
-  x.start_for_client(victim);
-  change(merge_partitions(one, other));
-  write_and_watch(10);
-  for (auto& each : watchers) {
-    while (each.seen < written)
-      each.poll();
-    each.poll();
-    CAF_CHECK_EQUAL(each.seen, written);
   }
+  CAF_CHECK(rounds >= 4);
   x.check_replicas();
-}
-
-CAF_TEST(a lock is free only after its lease although leaders fail and keys move and clocks jump) {
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    testing::cluster_options options;
-    options.seed = seed;
-    store_cluster x{options};
-    auto store = x.store();
-    std::size_t victim = 0;
-    const std::vector<std::function<void()>> troubles{
-      [] {}, [&] { x.cut_power(victim = x.leader_of(one)); },
-      [&] {
-        x.start_for_client(victim);
-        CAF_REQUIRE(x.call(victim, split_partition(one, route_key("locks/door"))).ok());
-      }};
-    for (const auto& make_trouble : troubles) {
-      auto before = x.now();
-      auto taken = store.compare_and_set("locks/door", {}, "ann", 3s);
-      CAF_REQUIRE(taken && taken->applied);
-      make_trouble();
-      for (auto number : x.up()) {
-        auto clock = x.call(number, get_clock{}).value();
-        CAF_REQUIRE(clock.advance({clock.now().time + (std::uint64_t{60'000} << hlc_timestamp::counter_bits), 0}));
-      }
-      for (auto is_free = false; !is_free; x.scheduler.run_for(50ms)) {
-        auto next = store.compare_and_set("locks/door", {}, "bob");
-        check(next);
-        is_free = next->applied;
-      }
-      auto held = x.now() - before;
-      CAF_CHECK(held > 3s && held < 15s);
-      CAF_REQUIRE(store.remove("locks/door"));
-    }
-  }
-}
-
-CAF_TEST(a lock keeps its time in a merge of an old and a young partition) {
-  for (auto is_source_older : {false, true}) {
-    store_cluster x;
-    auto store = x.store();
-    x.scheduler.run_for(10min);
-    auto young = x.call(1, split_partition(one)).value().partition;
-    std::vector<std::string> keys{"f", "f"};
-    while (route_key(keys[0] + "/lock") > key_hash_max / 2)
-      keys[0] += "f";
-    while (route_key(keys[1] + "/lock") <= key_hash_max / 2 + 1)
-      keys[1] += "f";
-    for (const auto& folder : keys)
-      check(store.put(folder + "/lock", "ann", 60s));
-    auto taken = x.now();
-    x.scheduler.run_for(30s);
-    check(x.call(1, is_source_older ? merge_partitions(young, one) : merge_partitions(one, young)));
-    for (auto [at, exists] : {std::pair{59s, true}, std::pair{65s, false}}) {
-      x.scheduler.run_for(taken + at - x.now());
-      for (const auto& folder : keys)
-        CAF_CHECK(store.get(folder + "/lock").value().exists == exists);
-    }
-  }
 }
 
 CAF_TEST(keys carry their time to a partition on another node) {
   store_cluster x{{.partitions = 2, .adjust = [](raft_config& config) { config.replication_factor = 1; }}};
   partition_id source{x.leader_of(one) != x.leader_of(system_partition) ? 1u : 2u};
   partition_id target{3 - source.value()};
-  std::string key = "f/a";
-  for (auto map = x.call(1, get_partition_map{}).value(); map.route(route_key(key))->id != source;)
-    key.insert(0, "f");
-  auto write = [&] {
-    auto work = encode(kv::transaction{}.put(key, "x"));
-    return x.call(1, propose{.type = kv::transaction_type, .payloads = work, .key = key}).value().ticket;
-  };
+  auto map = must(x.call(1, get_partition_map{}));
+  auto key = folder_in(map.find(source)->range) + "a";
   auto clock = x.call(x.leader_of(source), get_clock{}).value();
-  check(clock.advance({clock.now().time + (std::uint64_t{3'000'000} << hlc_timestamp::counter_bits), 0}));
-  auto before = write();
-  CAF_CHECK(x.call(x.leader_of(target), get_clock{})->now() < before);
-  CAF_CHECK(x.call(x.leader_of(system_partition), get_clock{})->now() < before); // so partition 0 cannot carry the time
-  check(x.call(1, merge_partitions(target, source)));
-  CAF_CHECK(write() > before);
+  must(clock.advance({clock.now().time + (std::uint64_t{3'000'000} << hlc_timestamp::counter_bits), 0}));
+  must(x.put(key, "x"));
+  auto before = must(x.remove(key)).changed;
+  CAF_CHECK(x.call(x.leader_of(target), get_clock{})->now().time < before.value());
+  // So partition 0 cannot carry the time.
+  CAF_CHECK(x.call(x.leader_of(system_partition), get_clock{})->now().time < before.value());
+  x.network->set_faults({0, 0, 0, 2ms, 2ms});
+  auto ended = x.ask<change_result>(x.node(1), change_partitions(merge_partitions(target, source)));
+  for (auto own = folder_in(map.find(target)->range) + "a"; !ended->done(); x.scheduler.run_for(1ms))
+    must(x.put(own, "the time of the arriving keys refuses no write"));
+  CAF_REQUIRE_EQUAL(x.await(ended).reason, "");
+  CAF_CHECK(must(x.put(key, "y")).changed > before);
 }

@@ -1,0 +1,241 @@
+#include "json.hpp"
+
+#include <openssl/evp.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <set>
+
+namespace kv::web {
+
+namespace {
+
+// A few bytes of JSON can take a hundred times their size in memory.
+constexpr int json_depth_max = 3;
+constexpr std::size_t json_parts_max = 10'000;
+
+[[noreturn]] void reject(std::string reason) {
+  throw kommander::invalid_argument(std::move(reason));
+}
+
+std::string to_base64(std::string_view data) {
+  std::string text((data.size() + 2) / 3 * 4 + 1, '\0');
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()), reinterpret_cast<const unsigned char*>(data.data()),
+                  static_cast<int>(data.size()));
+  text.pop_back();
+  return text;
+}
+
+std::string from_base64(const std::string& text) {
+  std::string data(text.size(), '\0');
+  auto size = EVP_DecodeBlock(reinterpret_cast<unsigned char*>(data.data()),
+                              reinterpret_cast<const unsigned char*>(text.data()), static_cast<int>(text.size()));
+  auto padding = text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0;
+  data.resize(static_cast<std::size_t>(std::max(size - padding, 0)));
+  if (to_base64(data) != text) // OpenSSL tolerates blanks, and padding in the middle
+    reject("\"value_base64\" is " + cited(text) + ", but must be base64 with its padding, and without blanks");
+  return data;
+}
+
+/// Also refuses a repeated field: the parser would keep only the last one, and a transaction could lose an expectation.
+json parse_strictly(std::string_view text) {
+  std::size_t parts = 0;
+  std::vector<std::set<std::string>> fields;
+  auto check = [&](int depth, json::parse_event_t step, json& part) {
+    if (depth > json_depth_max)
+      reject("the JSON is nested too deeply: a value must be a text, so send other JSON as a string");
+    if (++parts > json_parts_max)
+      throw kommander::failure{kommander::status::payload_too_large,
+                               "the JSON has too many parts: a transaction has at most "
+                                 + std::to_string(transaction_keys_max) + " expectations and changes each. Divide it"};
+    if (step == json::parse_event_t::object_start)
+      fields.emplace_back();
+    else if (step == json::parse_event_t::object_end)
+      fields.pop_back();
+    else if (step == json::parse_event_t::key && !fields.back().insert(part.get<std::string>()).second)
+      reject("the field " + cited(part.get<std::string>()) + " occurs twice in one object: keep one");
+    return true;
+  };
+  try {
+    return json::parse(text, check);
+  } catch (const json::exception& error) {
+    reject("the input must be a JSON object: " + std::string{error.what()}.substr(0, 200));
+  }
+}
+
+/// JSON object with known fields. `name` says in errors what it is.
+class json_object {
+public:
+  json_object(const json& content, std::string name, std::initializer_list<std::string_view> known)
+    : content_{content},
+      name_{std::move(name)} {
+    std::string all;
+    for (auto field : known)
+      all += (all.empty() ? "" : ", ") + std::string{field};
+    if (!content.is_object())
+      reject(name_ + " must be a JSON object. Its fields are: " + all);
+    for (auto i = content.begin(); i != content.end(); ++i)
+      if (std::ranges::find(known, std::string_view{i.key()}) == known.end())
+        reject(name_ + " has the unknown field " + cited(i.key()) + ". Use these: " + all);
+  }
+
+  [[nodiscard]] bool has(const char* field) const {
+    return content_.contains(field);
+  }
+
+  /// Returns true for the first field, and false for the second one.
+  [[nodiscard]] bool either(const char* one, const char* other) const {
+    if (has(one) == has(other))
+      reject(name_ + " needs exactly one of the fields " + cited(one) + " and " + cited(other));
+    return has(one);
+  }
+
+  [[nodiscard]] std::string text(const char* field) const {
+    return get(field, &json::is_string, "a string in quotes").get<std::string>();
+  }
+
+  [[nodiscard]] bool flag(const char* field) const {
+    return get(field, &json::is_boolean, "true or false").get<bool>();
+  }
+
+  [[nodiscard]] std::chrono::milliseconds ttl() const {
+    return read_ttl(get("ttl", &json::is_number, "a number of seconds").dump());
+  }
+
+  /// An absent list is empty.
+  [[nodiscard]] const json& list(const char* field) const {
+    static const auto none = json::array();
+    return has(field) ? get(field, &json::is_array, "a list") : none;
+  }
+
+private:
+  const json& get(const char* field, bool (json::*fits)() const, const char* kind) const {
+    if (!has(field) || !(content_.at(field).*fits)())
+      reject(name_ + " needs the field " + cited(field) + " as " + kind);
+    return content_.at(field);
+  }
+
+  const json& content_;
+  std::string name_;
+};
+
+expectation read_expectation(const json& content) {
+  json_object in{content, "an element of \"expect\"", {"key", "revision", "exists"}};
+  if (!in.either("revision", "exists"))
+    return {in.text("key"), in.flag("exists") ? any_revision : revision{}};
+  auto expected = revision_of(in.text("revision"));
+  if (!expected)
+    reject(cited(in.text("revision"))
+           + " is no revision. Use that of an earlier answer, or \"exists\": false for an absent key");
+  return {in.text("key"), *expected};
+}
+
+change read_put(const json& content) {
+  json_object in{content, "an element of \"put\"", {"key", "value", "value_base64", "lease"}};
+  change next{in.text("key")};
+  next.value = in.either("value", "value_base64") ? in.text("value") : from_base64(in.text("value_base64"));
+  if (in.has("lease") && (next.lease = in.text("lease")).empty())
+    reject("the \"lease\" of " + cited(next.key) + " is empty. Name a lease, or leave the field out");
+  return next;
+}
+
+} // namespace
+
+bool is_text(std::string_view value) {
+  auto is_control = [](unsigned char c) { return c < 0x20 && c != '\t' && c != '\n' && c != '\r'; };
+  if (std::ranges::any_of(value, is_control))
+    return false;
+  if (std::ranges::all_of(value, [](unsigned char c) { return c < 0x80; }))
+    return true;
+  try {
+    return !json(value).dump().empty();
+  } catch (const json::type_error&) {
+    return false;
+  }
+}
+
+json json_of(const item& found, bool with_value) {
+  json out{{"key", found.key}};
+  if (with_value && is_text(found.value))
+    out["value"] = found.value;
+  else if (with_value)
+    out["value_base64"] = to_base64(found.value);
+  out["revision"] = std::to_string(found.changed.value()); // JavaScript would round the number
+  if (!found.lease.empty())
+    out["lease"] = found.lease;
+  return out;
+}
+
+json json_of(const committed& written) {
+  json out{{"revision", std::to_string(written.changed.value())}};
+  if (!written.lease.empty())
+    out["lease"] = written.lease;
+  if (written.repeated)
+    out["repeated"] = true;
+  return out;
+}
+
+json json_of(const lease_info& lease, bool with_keys) {
+  using seconds = std::chrono::duration<double>;
+  json content{
+    {"lease", lease.id}, {"ttl", seconds{lease.ttl}.count()}, {"remaining", seconds{lease.remaining}.count()}};
+  if (with_keys)
+    content["keys"] = lease.keys;
+  return content;
+}
+
+std::string line_of(const json& content) {
+  return content.dump(-1, ' ', false, json::error_handler_t::replace);
+}
+
+std::optional<revision> revision_of(std::string_view digits) {
+  std::uint64_t number = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), number);
+  if (number == 0 || revision{number} == any_revision || std::to_string(number) != digits)
+    return std::nullopt;
+  return revision{number};
+}
+
+std::chrono::milliseconds read_ttl(std::string_view seconds) {
+  double number = 0;
+  const auto* end = seconds.data() + seconds.size();
+  if (std::from_chars(seconds.data(), end, number).ptr != end || !(number >= 0.001 && number <= 1e9))
+    reject("the ttl " + cited(seconds) + " is no length of a lease. Give seconds above 0, such as 10 or 2.5");
+  return std::chrono::milliseconds{std::llround(number * 1000)};
+}
+
+transaction read_transaction(std::string_view text) {
+  auto content = parse_strictly(text);
+  json_object in{content, "a transaction", {"expect", "put", "delete", "ttl"}};
+  transaction work;
+  for (const auto& each : in.list("expect"))
+    work.expected.push_back(read_expectation(each));
+  for (const auto& each : in.list("put"))
+    work.changes.push_back(read_put(each));
+  for (const auto& each : in.list("delete")) {
+    if (!each.is_string())
+      reject("\"delete\" must be a list of keys, such as [\"users/ann\"]");
+    work.remove(each.get<std::string>());
+  }
+  std::set<std::string_view> changed;
+  for (const auto& each : work.changes)
+    if (!changed.insert(each.key).second)
+      reject("the transaction changes the key " + cited(each.key) + " twice: keep one change");
+  if (in.has("ttl"))
+    work.ttl = in.ttl();
+  return work;
+}
+
+std::pair<std::string, std::chrono::milliseconds> read_grant(std::string_view text) {
+  auto content = parse_strictly(text);
+  json_object in{content, "the request for a lease", {"key", "ttl"}};
+  return {in.text("key"), in.ttl()};
+}
+
+std::string cited(std::string_view input) {
+  constexpr std::size_t shown = 100;
+  return '"' + std::string{input.substr(0, shown)} + (input.size() > shown ? "…\"" : "\"");
+}
+
+} // namespace kv::web

@@ -1,0 +1,106 @@
+/// The commands in the store's pages print what the pages show.
+#define CAF_SUITE kv_pages
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/process/kv/shell.hpp"
+#include "tests/support/shell.hpp"
+
+using namespace process_test;
+
+namespace {
+
+struct shown_command {
+  std::string command;
+  std::string output = {}; ///< "…" stands for any text.
+  bool is_endless = false; ///< True if the page ends it with ^C.
+};
+
+/// Returns the commands of the blocks "console". An indented line continues its command.
+std::vector<shown_command> commands_in(const std::string& page) {
+  std::vector<shown_command> all;
+  std::istringstream in{read_file(KOMMANDER_SOURCE_DIR "/" + page)};
+  auto inside = false;
+  for (std::string line; std::getline(in, line);)
+    if (line.starts_with("```"))
+      inside = line == "```console";
+    else if (inside && line.starts_with("$ "))
+      all.push_back({line.substr(2)});
+    else if (inside && line.starts_with(' '))
+      all.back().command += '\n' + line;
+    else if (inside && line == "^C")
+      all.back().is_endless = true;
+    else if (inside)
+      all.back().output += line + '\n';
+  return all;
+}
+
+bool fits(std::string_view shown, std::string_view printed) {
+  const std::string_view gap = "…";
+  for (auto* text : {&shown, &printed})
+    *text = text->substr(0, text->find_last_not_of('\n') + 1);
+  auto at = shown.find(gap);
+  if (at == std::string_view::npos || !printed.starts_with(shown.substr(0, at)))
+    return shown == printed;
+  for (auto rest = at + 1; rest <= printed.size(); ++rest)
+    if (fits(shown.substr(at + gap.size()), printed.substr(rest)))
+      return true;
+  return false;
+}
+
+void run_page(const cluster& servers, std::size_t node, const std::string& page) {
+  auto commands = commands_in(page);
+  CAF_CHECK(commands.size() > 5);
+  for (auto& [command, shown, is_endless] : commands) {
+    if (command.starts_with("NODE="))
+      command = "NODE=http://" + to_string(servers.http_address(node));
+    auto text = "set -a; touch variables; . ./variables\n"
+                + (is_endless ? "exec " + command : command + "\nexport -p > variables");
+    script running{servers, text, node};
+    auto is_as_shown = [&running, wanted = shown] { return fits(wanted, running.output()); };
+    if (!(is_endless ? eventually(is_as_shown) : running.status() == 0 && is_as_shown()))
+      CAF_ERROR(command << " prints " << running.output() << " instead of " << shown);
+  }
+}
+
+} // namespace
+
+CAF_TEST(the commands of the pages work after the leader has failed) {
+  if (skipped(kommander::test::missing_program("curl") + kommander::test::missing_program("jq")))
+    return;
+  with_cluster(store_servers(3, 1), [](cluster& servers, client& user) {
+    auto leader = user.leader_of(1, 0).node;
+    auto asked = other_than(leader, leader);
+    await_client_ports(user, asked);
+    await_http_ports(servers);
+    servers.kill(leader);
+    run_page(servers, asked, "examples/kv/http.md");
+    run_page(servers, asked, "examples/ctl/store.md");
+  });
+}
+
+CAF_TEST(the five lines of the README put and get and watch without any option) {
+  network net{1}; // so the default ports are free
+  if (skipped("network namespaces", net.problem()) || skipped(kommander::test::missing_program("curl")))
+    return;
+  temporary_directory scratch;
+  for (const auto* name : {"kommander-server", "kommanderctl"})
+    std::filesystem::create_symlink(std::filesystem::absolute(ctl_path()).replace_filename(name), scratch / name);
+  auto page = read_file(KOMMANDER_SOURCE_DIR "/README.md");
+  std::istringstream lines{page.substr(page.find("```sh store"))};
+  std::vector<child> running;
+  auto output = [&](std::size_t line) { return read_file(scratch / std::to_string(line)); };
+  std::string line;
+  for (std::getline(lines, line); std::getline(lines, line) && line != "```";) {
+    auto number = running.size();
+    auto command = "cd '" + scratch / "" + "'; exec " + line.substr(0, line.find(" &"));
+    running.emplace_back(child_options{{"/bin/sh", "-c", command}, scratch / std::to_string(number)});
+    if (contains(line, " &")) // the first output replaces the sleep
+      CAF_REQUIRE(eventually([&] { return contains(output(number), number == 0 ? "is up" : "Watching"); }));
+    else
+      CAF_REQUIRE(running.back().await_end(patience) == ending{});
+  }
+  CAF_REQUIRE_EQUAL(running.size(), 5u);
+  CAF_CHECK_EQUAL(output(4), "Bob");
+  CAF_CHECK(eventually([&] { return output(1).ends_with("put\tusers/ann\tAnn\nput\tusers/bob\tBob\n"); }));
+}

@@ -1,0 +1,43 @@
+/// The code of examples/kv/README.md, on three nodes with a failover.
+#define CAF_SUITE kv_readme
+
+#include "tests/support/system_config.hpp"
+#include "tests/unit/kv/store_cluster.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "kv_readme.inc"
+
+CAF_TEST(the examples of the page work before and after a failover) {
+  using namespace kv_test;
+  test::temporary_directory directory;
+  test::plain_config config;
+  caf::actor_system system{config};
+  auto network = in_process_network::make();
+  static_discovery members;
+  client_config reach;
+  for (const auto* name : {"n1", "n2", "n3"}) {
+    members.members.push_back({derive_node_id(name), {"127.0.0.1", 0}});
+    reach.nodes.push_back({.id = derive_node_id(name), .name = name});
+  }
+  for (auto& each : reach.nodes) {
+    auto settings = raft_config::quick();
+    settings.node_name = each.name;
+    each.local =
+      start_node(system, settings, {memory_wal(), in_process_transport(network), members}, directory / each.name);
+  }
+  auto client = spawn_client(system, reach).value();
+  kv::store store{system, client, std::chrono::minutes{2}};
+  CAF_CHECK_EQUAL(rename_ann(store), "users/anna");
+  auto lock = lock_door(store, "ann");
+  CAF_CHECK(lock && !lock->lease.empty());
+  auto leader = call(reach.nodes[0].local, wait_for_leader{partition_id{1}})->leader.id;
+  CAF_CHECK(call(std::ranges::find(reach.nodes, leader, &client_node::id)->local, stop{}));
+  CAF_CHECK(rename_ann(store).starts_with("changed: the key \"users/anna\" has revision "));
+  (void)store.remove("locks/door"); // unless its lease has ended
+  auto next = lock_door(store, "bob");
+  CAF_CHECK(lock && next && next->changed > lock->changed);
+  caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
+  for (const auto& each : reach.nodes)
+    (void)call(each.local, stop{});
+}

@@ -1,0 +1,482 @@
+/// The rules of the store on rows in memory: transactions, leases, revisions, limits, and the pages of a list.
+#define CAF_SUITE kv_rules
+
+#include "examples/kv/page_builder.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <random>
+#include <set>
+
+using namespace kommander;
+using namespace std::chrono_literals;
+namespace wire = kv::wire;
+
+namespace {
+
+/// Rows of one key hash, which count their use.
+class folder_rows final : public entry_rows {
+public:
+  std::optional<row> get(std::string_view name) const override {
+    ++gets;
+    auto found = all.find(std::string{name});
+    return found != all.end() ? std::optional{found->second} : std::nullopt;
+  }
+
+  void scan(const name_range& names, const row_visitor& visit) const override {
+    ++others;
+    for (auto at = all.lower_bound(names.prefix); at != all.end() && at->first.starts_with(names.prefix); ++at)
+      if (!visit(at->second))
+        return;
+  }
+
+  void put(row next) override {
+    ++puts;
+    auto name = next.name;
+    all[name] = std::move(next);
+  }
+
+  void erase(std::string_view name) override {
+    ++others;
+    all.erase(std::string{name});
+  }
+
+  std::uint32_t version() const noexcept override {
+    return 1;
+  }
+
+  hlc_timestamp latest_time() const noexcept override {
+    return latest;
+  }
+
+  [[nodiscard]] std::size_t size() const {
+    std::size_t sum = 0;
+    for (const auto& [name, each] : all)
+      sum += name.size() + each.value.size();
+    return sum;
+  }
+
+  std::map<std::string, row> all;
+  hlc_timestamp latest;
+  mutable std::size_t gets = 0, puts = 0, others = 0;
+};
+
+/// Applies entries with times of the test's choice. A mirror follows the events, and must always equal the keys.
+class machine final : public partition_rows {
+public:
+  result<bytes> apply_entry(const entry& next) {
+    auto& rows = folders[next.key_hash];
+    auto before = rows.all;
+    rows.gets = rows.puts = rows.others = 0;
+    try {
+      auto answer = rules_.apply(next, rows);
+      rows.latest = std::max(rows.latest, next.time);
+      note(kv::events_of(next));
+      return answer;
+    } catch (const refused& why) {
+      rows.all = std::move(before);
+      return failure{status::refused, why.what()};
+    }
+  }
+
+  entry entry_for(bytes payload, const request_key& key) {
+    entry next;
+    next.type = wire::entry_type;
+    next.payload = std::move(payload);
+    next.key_hash = key.hash();
+    next.time = {ticket += ticket_step, 1};
+    next.steady_time = now;
+    return next;
+  }
+
+  result<bytes> run(const wire::command& command, const std::string& key = "a/") {
+    return apply_entry(entry_for(encode(command), key));
+  }
+
+  wire::receipt commit(const kv::transaction& work) {
+    auto answer = run(work, wire::first_key(work));
+    if (!answer)
+      CAF_FAIL(answer.error().message);
+    return decode<wire::receipt>(*answer).value();
+  }
+
+  wire::receipt put(const std::string& key, const std::string& value, std::chrono::milliseconds ttl = {}) {
+    return commit(kv::transaction{.ttl = ttl}.put(key, value));
+  }
+
+  kv::lease_id grant(std::chrono::milliseconds ttl) {
+    return decode<kv::lease_info>(run(wire::grant_lease{"a/", ttl}).value())->id;
+  }
+
+  kv::refusal refusal(const wire::command& command) {
+    auto answer = run(command);
+    return answer ? kv::refusal::none : kv::refusal_of(answer.error());
+  }
+
+  /// Returns the proposal of a leader for the due rows of the folder "a".
+  payload_list due() {
+    std::vector<row> found;
+    for (const auto& [name, each] : rows().all)
+      if (each.deadline && *each.deadline <= now && found.size() < 256)
+        found.push_back(each);
+    return found.empty() ? payload_list{} : rules_.on_deadline(found, rows()).payloads;
+  }
+
+  /// Applies the payloads with one time, and returns the number of refused ones.
+  std::size_t propose_all(const payload_list& payloads) {
+    std::size_t refusals = 0;
+    auto next = entry_for({}, "a/");
+    for (const auto& each : payloads) {
+      next.payload = each;
+      refusals += apply_entry(next) ? 0 : 1;
+    }
+    return refusals;
+  }
+
+  void pass_until(duration time) {
+    for (now = time; !due().empty();)
+      CAF_REQUIRE_EQUAL(propose_all(due()), 0u);
+  }
+
+  template <class Answer>
+  Answer read(const wire::question& question, hash_range keys = {}) {
+    return decode<Answer>(rules_.query({partition_id{1}, encode(question), 1, now, keys}, *this)).value();
+  }
+
+  std::optional<kv::item> get(const std::string& key) {
+    auto found = read<std::optional<kv::item>>(wire::read_key{key});
+    auto mirrored = mirror_.find(key);
+    auto is_live = mirrored != mirror_.end() && !mirrored->second.removed;
+    CAF_REQUIRE(found ? is_live && encode(*found) == encode(mirrored->second.now) : !is_live);
+    return found;
+  }
+
+  bool has(const std::string& key) {
+    return get(key).has_value();
+  }
+
+  folder_rows& rows() {
+    return folders[route_key("a/")];
+  }
+
+  const key_rows& of(const request_key& key) const override {
+    return folders[key.hash()];
+  }
+
+  std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override {
+    std::map<std::string_view, std::pair<std::uint32_t, const row*>> index;
+    for (const auto& [hash, own] : folders)
+      for (const auto& [name, each] : own.all)
+        if (each.listed && name.starts_with(names.prefix) && name >= names.first
+            && (names.end.empty() || name < names.end))
+          index[name] = {hash, &each};
+    std::size_t passed = 0;
+    for (const auto& [name, each] : index)
+      if (!keys.contains(each.first) && ++passed > 5)
+        return std::string{name};
+      else if (keys.contains(each.first) && !visit(*each.second))
+        break;
+    return std::nullopt;
+  }
+
+  mutable std::map<std::uint32_t, folder_rows> folders;
+  duration now = 1s;
+  std::uint64_t ticket = 1000, ticket_step = 1;
+  std::string story; ///< All events.
+
+private:
+  void note(const std::vector<kv::event>& events) {
+    for (const auto& each : events) {
+      CAF_REQUIRE(each.now.changed > mirror_[each.now.key].now.changed);
+      mirror_[each.now.key] = each;
+      story += each.now.key + (each.removed ? " removed; " : "=" + each.now.value.substr(0, 10) + "; ");
+    }
+  }
+
+  store_rules rules_ = kv::rules();
+  std::map<std::string, kv::event> mirror_;
+};
+
+/// Returns a page. The ranges of the partitions change before each answer, and the answers come in any order.
+kv::page page_of(machine& x, const kv::list_request& wanted, std::mt19937_64& random) {
+  auto any_hash = [&](std::uint32_t first) {
+    return static_cast<std::uint32_t>(first + random() % (std::uint64_t{key_hash_max} - first + 1));
+  };
+  partition_map old;
+  for (std::uint32_t first = 0; old.partitions.size() < 3 && first < key_hash_max;) {
+    auto& added = old.partitions.emplace_back();
+    added.routed = true;
+    added.range = {first, any_hash(first)};
+    first = added.range.last + 1;
+  }
+  kv::page_builder builder{wanted, old};
+  for (std::vector<wire::read_part> open;;) {
+    while (auto next = builder.next_question())
+      open.push_back(*next);
+    if (open.empty())
+      return builder.finish();
+    std::swap(open.back(), open[random() % open.size()]);
+    const auto& asked = open.back();
+    hash_range owned{asked.first_hash / 2, random() % 3 == 0 ? key_hash_max : any_hash(asked.first_hash)};
+    builder.take(asked, x.read<wire::part>(asked, owned));
+    open.pop_back();
+  }
+}
+
+bool says(const result<bytes>& answer, const std::string& words) {
+  return !answer && answer.error().message.find(words) != std::string::npos;
+}
+
+} // namespace
+
+// -- transactions -----------------------------------------------------------------------------------------------------
+
+CAF_TEST(a transaction changes all keys or none) {
+  machine x;
+  auto changed = x.commit(kv::transaction{}.put("a/1", "x").put("a/2", "y")).changed;
+  auto second = x.run(kv::transaction{}.expect("a/1", changed).expect("a/2", {}).remove("a/1").put("a/3", "z"));
+  CAF_CHECK(says(second, "changed: the key \"a/2\" has revision " + to_string(changed)));
+  CAF_CHECK(x.has("a/1") && !x.has("a/3"));
+  auto third = x.commit(kv::transaction{}.expect("a/1", changed).expect("a/2", changed).remove("a/1").put("a/3", "z"));
+  CAF_CHECK(!x.has("a/1") && third.changed == x.get("a/3")->changed);
+  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/1", changed)) == kv::refusal::missing);
+  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/1", kv::any_revision)) == kv::refusal::missing);
+  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/3", changed)) == kv::refusal::changed);
+  CAF_CHECK(x.refusal(kv::transaction{}.expect("a/3", kv::any_revision).remove("a/never")) == kv::refusal::none);
+  CAF_CHECK_EQUAL(x.story, "a/1=x; a/2=y; a/1 removed; a/3=z; a/never removed; ");
+}
+
+CAF_TEST(an entry without a valid command is refused and changes nothing) {
+  machine x;
+  x.put("a/1", "x");
+  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "y").put("b/1", "y")) == kv::refusal::invalid);
+  CAF_CHECK(x.refusal(kv::transaction{}.put("b/1", "y")) == kv::refusal::invalid);
+  CAF_CHECK(x.refusal(kv::transaction{}) == kv::refusal::invalid);
+  auto valid = encode(wire::command{kv::transaction{}.put("a/1", "y")});
+  auto foreign = x.entry_for(valid, "a/");
+  foreign.type = "other";
+  CAF_CHECK(says(x.apply_entry(foreign), "/v1/kv") && kv::events_of(foreign).empty());
+  CAF_CHECK(says(x.apply_entry(x.entry_for(valid, {})), "/v1/kv"));
+  for (const auto* garbage : {"", "hello", "\x7f"})
+    CAF_CHECK(says(x.apply_entry(x.entry_for(bytes{garbage}, "a/")), "/v1/kv"));
+  CAF_CHECK_EQUAL(x.get("a/1")->value, "x");
+}
+
+CAF_TEST(no damage of a command stops the partition) {
+  machine x;
+  auto lease = x.grant(1h);
+  const std::vector<wire::command> commands{
+    kv::transaction{.ttl = 5s, .idempotency_key = "i"}.expect("a/0", {}).put("a/1", "x", lease).put("a/2", "y"),
+    wire::grant_lease{"a/", 5s},
+    wire::renew_lease{lease},
+    wire::forget_requests{{"a/1", "\1" + lease, "\3a\3i"}},
+    wire::end_lease{lease, {"a/1"}},
+    wire::close_lease{lease}};
+  std::mt19937_64 random{1};
+  std::size_t applied = 0;
+  for (const auto& command : commands)
+    for (auto i = 0; i < 300; ++i) {
+      std::string payload{encode(command).view()};
+      payload[random() % payload.size()] = static_cast<char>(random());
+      applied += x.apply_entry(x.entry_for(bytes{payload}, "a/")) ? 1 : 0;
+    }
+  CAF_CHECK(applied > 10);
+  x.pass_until(kv::ttl_max + 1h);
+  CAF_CHECK(std::ranges::all_of(x.rows().all, [](const auto& each) { return each.second.listed; }));
+}
+
+CAF_TEST(the rules accept each limit and refuse one more) {
+  auto keys = [](std::size_t count, bool expects) {
+    kv::transaction work;
+    for (std::size_t i = 0; i < count; ++i)
+      expects ? work.expect("a/e" + std::to_string(i), {}) : work.put("a/" + std::to_string(i), "x");
+    return work;
+  };
+  for (std::size_t more : {0u, 1u}) {
+    machine x;
+    const std::string full(kv::value_bytes_max, 'v');
+    for (const auto& work :
+         {kv::transaction{}.put("a/" + std::string(kv::key_bytes_max - 2 + more, 'k'), "x"),
+          kv::transaction{}.put("a/1", full + std::string(more, 'v')),
+          kv::transaction{}.put("a/1", full).put("a/2", full.substr(6 - more)),
+          keys(kv::transaction_keys_max + more, false), keys(kv::transaction_keys_max + more, true),
+          kv::transaction{.ttl = kv::ttl_max + 1ms * more}.put("a/1", "x"),
+          kv::transaction{.idempotency_key = std::string(kv::idempotency_key_bytes_max + more, 'i')}.put("a/1", "x")})
+      CAF_CHECK(x.refusal(work) == (more != 0 ? kv::refusal::invalid : kv::refusal::none));
+  }
+  machine x;
+  for (auto ttl : {0ms, -1ms, std::chrono::milliseconds::max(), std::chrono::milliseconds::min()})
+    CAF_CHECK(x.refusal(wire::grant_lease{"a/", ttl}) == kv::refusal::invalid);
+  CAF_CHECK(x.refusal(kv::transaction{.ttl = 1s}.remove("a/1")) == kv::refusal::invalid);
+}
+
+CAF_TEST(a key is text without control characters) {
+  for (const auto* key : {"a", "/", "a/ü € 😀", "\xf4\x8f\xbf\xbf"})
+    CAF_CHECK(wire::check_key(key).ok());
+  for (const auto* key : {"", "a\n", "\1", "\x7f", "\xff", "\xc2\x85", "\xc0\xaf", "\xe2\x82", "\xed\xa0\x80",
+                          "\xf4\x90\x80\x80", "\x80", "\xe2(("})
+    CAF_CHECK(!wire::check_key(key).ok());
+  CAF_CHECK_EQUAL(wire::shown("ü\n\xff"), "\"ü\\x0a\\xff\"");
+}
+
+CAF_TEST(a revision never falls although an entry has an old time) {
+  machine x;
+  x.put("a/1", "x");
+  auto manual = x.entry_for(encode(wire::command{kv::transaction{}.put("a/1", "late")}), "a/");
+  x.commit(kv::transaction{}.remove("a/1"));
+  CAF_CHECK(says(x.apply_entry(manual), "old_time: " + std::to_string(x.ticket)));
+  CAF_CHECK_EQUAL(x.propose_all({manual.payload, manual.payload}), 1u);
+  auto grant = encode(wire::command{wire::grant_lease{"a/", 1s}});
+  CAF_CHECK_EQUAL(x.propose_all({grant, grant}), 1u);
+  auto lease = x.grant(1s);
+  auto put = encode(wire::command{kv::transaction{}.put("a/2", "x", lease)});
+  auto end = encode(wire::command{wire::end_lease{lease, {"a/2"}}});
+  CAF_CHECK_EQUAL(x.propose_all({put, encode(wire::command{wire::close_lease{lease}}), end}), 1u);
+  CAF_CHECK(x.has("a/2"));
+}
+
+CAF_TEST(a repetition under an idempotency key is no event and is forgotten after a day) {
+  machine x;
+  auto work = kv::transaction{.ttl = 48h, .idempotency_key = "order 1"}.expect("a/1", {}).put("a/1", "x");
+  auto first = x.commit(work);
+  auto other = kv::transaction{.idempotency_key = "order 1"}.put("a/1", "y");
+  x.pass_until(x.now + kv::idempotency_time - 1us);
+  CAF_CHECK(x.run(wire::forget_requests{{"\3a\3order 1", "a/1"}}).ok());
+  CAF_CHECK(says(x.run(work), "repeated: " + to_string(first.changed) + " " + first.lease));
+  CAF_CHECK(x.refusal(other) == kv::refusal::key_reused);
+  x.pass_until(x.now + 1us);
+  CAF_CHECK(x.refusal(other) == kv::refusal::none);
+  CAF_CHECK_EQUAL(x.story, "a/1=x; a/1=y; ");
+}
+
+CAF_TEST(a put costs one read and one write and leaves only its value) {
+  machine x;
+  for (auto i = 0; i < 3000; ++i)
+    x.put("a/1", std::string(60'000, 'x'), 1ms * (i + 1));
+  CAF_CHECK(x.rows().size() < 60'300);
+  x.put("a/1", std::string(kv::value_bytes_max, 'x'));
+  x.now += 1h;
+  CAF_CHECK(x.due().empty());
+  x.put("a/1", "1");
+  CAF_CHECK(x.rows().gets == 1 && x.rows().puts == 1 && x.rows().others == 0);
+  CAF_CHECK_EQUAL(x.rows().all.size(), 1u);
+}
+
+// -- leases -----------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a lease ends at its deadline with all its keys and no earlier) {
+  machine x;
+  auto lease = x.grant(100ms);
+  x.commit(kv::transaction{}.put("a/1", "x", lease).put("a/2", "x", lease).put("a/name", "x"));
+  x.ticket_step = std::uint64_t{3'600'000} << hlc_timestamp::counter_bits;
+  x.pass_until(1099ms);
+  CAF_CHECK(x.refusal(wire::end_lease{lease, {"a/1", "a/2"}}) == kv::refusal::invalid);
+  CAF_CHECK(x.refusal(wire::renew_lease{lease}) == kv::refusal::none);
+  x.pass_until(1198ms);
+  auto info = x.read<std::optional<kv::lease_info>>(wire::read_lease{lease}).value();
+  CAF_CHECK((info.ttl == 100ms && info.remaining == 1ms && info.keys == std::vector<std::string>{"a/1", "a/2"}));
+  x.now = 1199ms;
+  CAF_CHECK(x.refusal(wire::renew_lease{lease}) == kv::refusal::no_lease);
+  CAF_CHECK(x.refusal(kv::transaction{}.put("a/3", "x", lease)) == kv::refusal::no_lease);
+  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "y", lease)) == kv::refusal::no_lease);
+  x.put("b/1", "x");
+  CAF_CHECK(x.has("a/1")); // only the entry with its end removes a key
+  x.pass_until(1199ms);
+  CAF_CHECK(!x.has("a/1") && !x.has("a/2") && x.has("a/name"));
+  CAF_CHECK_EQUAL(x.rows().all.size(), 1u);
+}
+
+CAF_TEST(only the last write of a key decides on its lease) {
+  machine x;
+  auto lease = x.grant(1ms);
+  x.commit(kv::transaction{}.put("a/1", "x", lease).put("a/1", "y").put("a/2", "x").put("a/2", "y", lease));
+  x.put("a/3", "x", 1ms);
+  x.put("a/3", "y");
+  x.put("a/4", "x", 1ms);
+  x.put("a/4", "y", kv::ttl_max);
+  x.pass_until(1000h);
+  CAF_CHECK(x.has("a/1") && !x.has("a/2") && x.has("a/3") && x.has("a/4"));
+}
+
+CAF_TEST(the lease of a lock ends with its key and a granted lease stays) {
+  machine x;
+  auto own = x.put("a/lock", "ann", 1h).lease;
+  x.commit(kv::transaction{}.remove("a/lock").put("a/renamed", "ann", own));
+  CAF_CHECK(x.refusal(wire::renew_lease{own}) == kv::refusal::none);
+  auto granted = x.grant(1h);
+  x.commit(kv::transaction{}.put("a/renamed", "bob", granted));
+  x.commit(kv::transaction{}.remove("a/renamed"));
+  CAF_CHECK(x.refusal(wire::renew_lease{own}) == kv::refusal::no_lease);
+  CAF_CHECK(x.refusal(wire::renew_lease{granted}) == kv::refusal::none);
+  CAF_CHECK(says(x.run(kv::transaction{}.put("b/1", "x", granted), "b/"), "another folder"));
+}
+
+CAF_TEST(a lease ends after a recovery has set the steady time back) {
+  machine x;
+  x.put("a/old", "eve", 1ms);
+  x.pass_until(2s);
+  x.now = 500ms;
+  x.put("a/lock", "ann", 100ms);
+  x.pass_until(599ms);
+  CAF_CHECK(x.has("a/lock"));
+  x.pass_until(600ms);
+  CAF_CHECK(!x.has("a/lock"));
+}
+
+CAF_TEST(a full lease refuses a further key and writers cannot delay its end without bound) {
+  machine x;
+  auto busy = x.grant(1s);
+  for (std::size_t i = 0; i < kv::lease_keys_max; ++i)
+    x.commit(kv::transaction{}.put("a/" + std::to_string(i), "x", busy));
+  CAF_CHECK(x.refusal(kv::transaction{}.put("a/more", "x", busy)) == kv::refusal::lease_full);
+  x.commit(kv::transaction{}.put("a/more", "x", busy).remove("a/0").put("a/1", "y", busy));
+  x.put("a/other", "x", 1s);
+  x.now += 1s;
+  auto proposal = x.due();
+  x.put("a/1", "stays");
+  CAF_CHECK_EQUAL(x.propose_all(proposal), 1u);
+  CAF_CHECK(!x.has("a/other") && x.has("a/2"));
+  CAF_CHECK(x.refusal(kv::transaction{}.put("a/1", "again", busy)) == kv::refusal::no_lease);
+  x.pass_until(x.now);
+  CAF_CHECK(x.has("a/1") && !x.has("a/2") && !x.has("a/more"));
+}
+
+// -- lists ------------------------------------------------------------------------------------------------------------
+
+CAF_TEST(pages have each key once and in order while the ranges of partitions change) {
+  machine x;
+  std::mt19937_64 random{1};
+  std::set<std::string> keys;
+  while (keys.size() < 80)
+    x.put(*keys.insert("k" + std::to_string(random() % 40) + "/" + std::to_string(random() % 12)).first, "x", 1h);
+  for (const std::string prefix : {"", "k1", "k1/", "none"})
+    for (std::size_t limit : {1u, 7u, 80u, 1000u}) {
+      std::vector<std::string> wanted, found;
+      std::ranges::copy_if(keys, std::back_inserter(wanted), [&](const auto& key) { return key.starts_with(prefix); });
+      for (std::optional<std::string> after{""}; after;) {
+        auto page = page_of(x, {prefix, *after, limit}, random);
+        CAF_REQUIRE_EQUAL(page.items.size(), std::min(limit, wanted.size() - found.size()));
+        for (const auto& each : page.items)
+          found.push_back(each.key);
+        after = page.next;
+        CAF_REQUIRE_EQUAL(after.has_value(), found.size() < wanted.size());
+      }
+      CAF_CHECK(found == wanted);
+    }
+}
+
+CAF_TEST(a page ends at its number of items or at its size and the next one continues) {
+  machine x;
+  std::mt19937_64 random{1};
+  for (auto i = 10; i < 30; ++i)
+    x.put("big" + std::to_string(i / 5) + "/" + std::to_string(i), std::string(900'000, 'x'));
+  CAF_CHECK_EQUAL(page_of(x, {.limit = 1}, random).items.size(), 1u);
+  auto first = page_of(x, {}, random);
+  CAF_REQUIRE_EQUAL(first.items.size(), 3u);
+  auto second = page_of(x, {.after = first.next.value()}, random);
+  CAF_CHECK_EQUAL(second.items.at(0).key, "big2/13");
+  auto part = x.read<wire::part>(wire::read_part{.keys_only = true});
+  CAF_CHECK(part.items.size() < 20 && part.rest && !part.is_full);
+  auto names = page_of(x, {.keys_only = true}, random);
+  CAF_CHECK(names.items.size() == 20 && names.items[0].value.empty() && !names.next);
+}
