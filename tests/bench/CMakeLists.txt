@@ -1,10 +1,13 @@
 # The benchmark. It prints figures as JSON lines and never fails on a time; see README.md here.
+if(NOT TARGET kommander-server) # some modes run it
+  return()
+endif()
 set(CMAKE_CXX_LINK_EXECUTABLE "${kommander_usual_link}") # as an application does
 add_executable(kommander-bench EXCLUDE_FROM_ALL main.cpp balance.cpp cases.cpp cluster.cpp disk.cpp failover.cpp fairness.cpp flood.cpp
                flooder.cpp idle.cpp join.cpp load.cpp node.cpp nodes_together.cpp process.cpp report.cpp restore.cpp
                routing.cpp split.cpp
                ../support/certificates.cpp ../support/child.cpp)
 target_link_libraries(kommander-bench PRIVATE kommander_flags kommander_allocator kommander kommander_testing CLI11::CLI11 OpenSSL::SSL
-                      RocksDB::rocksdb-shared nlohmann_json::nlohmann_json)
+                      growth_runs RocksDB::rocksdb-shared nlohmann_json::nlohmann_json)
 target_include_directories(kommander-bench PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(kommander-bench actor)

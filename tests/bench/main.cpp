@@ -24,6 +24,7 @@
 #include "tests/bench/restore.hpp"
 #include "tests/bench/routing.hpp"
 #include "tests/bench/split.hpp"
+#include "tests/process/growth/runs.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 namespace kommander::bench {
@@ -168,13 +169,48 @@ int run_split(const bench_options& options) {
   return 0;
 }
 
+void print_step(const std::string& mode, const growth::step& done) {
+  constexpr double mebibyte = 1 << 20;
+  json_line{}
+    .add("bench", mode)
+    .add("step", done.name)
+    .add("seconds", done.seconds)
+    .add("writes", static_cast<double>(done.writes))
+    .add("failed_writes", static_cast<double>(done.failed_writes))
+    .add("longest_write_seconds", done.longest_write_seconds)
+    .add("partitions", static_cast<double>(done.partitions))
+    .add("least_node_mebibytes", static_cast<double>(std::ranges::min(done.node_bytes)) / mebibyte)
+    .add("most_node_mebibytes", static_cast<double>(std::ranges::max(done.node_bytes)) / mebibyte)
+    .add("peak_resident_mebibytes", static_cast<double>(done.peak_bytes) / mebibyte)
+    .print();
+  if (done.failed_writes > 0)
+    std::fprintf(stderr, "last failed write: %s\n", done.last_failure.c_str());
+}
+
+/// Runs real servers with the store. Fails if a step fails or data differ.
+int run_store(const bench_options& options) {
+  auto grows = options.mode == "growth";
+  auto megabytes = options.megabytes > 0 ? options.megabytes : grows ? 5000 : 500;
+  growth::plan plan{.folder = options.directory,
+                    .bytes = megabytes * 1'000'000,
+                    .value_bytes = options.payloads.front(),
+                    .replication_factor = options.replication_factor};
+  try {
+    (grows ? growth::grow : growth::move)(plan, [&](const growth::step& done) { print_step(options.mode, done); });
+    return 0;
+  } catch (const std::exception& why) {
+    std::fprintf(stderr, "%s\n", why.what());
+    return 1;
+  }
+}
+
 void declare(CLI::App& app, bench_options& options) {
   app
-    .add_option(
-      "--mode", options.mode,
-      "processes, cases, in-process, idle, failover, fairness, flood, memory, restore, routing, split, join or balance")
+    .add_option("--mode", options.mode,
+                "processes, cases, in-process, idle, failover, fairness, flood, memory, restore, routing, split, join, "
+                "balance, growth or move")
     ->check(CLI::IsMember({"processes", "cases", "in-process", "idle", "failover", "fairness", "flood", "memory",
-                           "restore", "routing", "split", "join", "balance"}))
+                           "restore", "routing", "split", "join", "balance", "growth", "move"}))
     ->capture_default_str();
   app.add_option("--directory", options.directory, "where the logs go; a fresh temporary folder by default");
   app
@@ -196,6 +232,9 @@ void declare(CLI::App& app, bench_options& options) {
   app
     .add_option("--entries", options.entries, "of the log that is restored, or that the dead follower lacks in the end")
     ->check(CLI::PositiveNumber);
+  app.add_option("--megabytes", options.megabytes, "with growth and move: size of all values")
+    ->check(CLI::PositiveNumber);
+  app.add_option("--replication-factor", options.replication_factor, "with growth: replicas of each partition");
   app.add_option("--threads", options.threads, "scheduler threads of each node; the nodes share this machine")
     ->check(CLI::PositiveNumber);
   app.add_option("--writers", options.wal_writers, "writers of each node's log")->check(CLI::PositiveNumber);
@@ -217,8 +256,14 @@ void declare(CLI::App& app, bench_options& options) {
   app.add_option("--may-lead", options.may_lead)->group("");
 }
 
+bool uses_store(const bench_options& options) {
+  return options.mode == "growth" || options.mode == "move";
+}
+
 /// Refuses options of a load that this mode would ignore.
-void check_mode(const CLI::App& app, const bench_options& options) {
+void check_mode(const CLI::App& app, bench_options& options) {
+  if (uses_store(options) && app.count("--payload") == 0)
+    options.payloads = {growth::plan{}.value_bytes};
   for (const auto* name : {"--case", "--baseline"})
     if (app.count(name) > 0 && options.mode != "cases")
       throw CLI::ValidationError{name, "only the named cases use it; add --mode cases"};
@@ -247,6 +292,7 @@ int run(bench_options options) {
               : options.mode == "memory"   ? run_memory(options)
               : options.mode == "restore"  ? run_restore(options)
               : options.mode == "routing"  ? run_routing(options)
+              : uses_store(options)        ? run_store(options)
               : options.mode == "split"    ? run_split(options)
                                            : run_loads(options);
   if (own_directory)

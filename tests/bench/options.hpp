@@ -8,7 +8,7 @@
 namespace kommander::bench {
 
 struct bench_options {
-  /// processes, cases, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join or balance.
+  /// processes, cases, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join, balance, growth or move.
   std::string mode = "processes";
   std::string directory; ///< Directory of the logs. Empty: a new folder in the system's temporary one.
   std::string log =
@@ -26,6 +26,8 @@ struct bench_options {
   std::uint64_t entries =
     /// Number of entries in a restored log, of entries that a dead follower lacks, or of keys in a split partition.
     1'000'000;
+  std::uint64_t megabytes = 0;          ///< Size of all values, with `growth` and `move`. 0: 5000 and 500.
+  std::uint32_t replication_factor = 0; ///< Option of the servers, with `growth`.
   std::uint32_t wal_writers = 1;
   std::string type = "bench"; ///< Type of all entries.
   std::size_t threads = 1;    ///< Threads of each node's scheduler.
