@@ -31,7 +31,7 @@ else()
   set(kommander_caf v1)
   set(kommander_basp v8)
 endif()
-find_package(CppHttplib 0.11 REQUIRED)
+find_package(Boost 1.74 CONFIG REQUIRED) # only headers
 find_package(nlohmann_json REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(RocksDB REQUIRED)
@@ -40,6 +40,7 @@ find_package(SQLite3 REQUIRED)
 find_package(xxHash REQUIRED)
 if(KOMMANDER_TESTS OR KOMMANDER_EXAMPLES)
   find_package(CLI11 REQUIRED)
+  find_package(CppHttplib 0.11 REQUIRED) # as a client
 endif()
 
 # Warnings are errors in our own code. CAF binds null references on purpose, hence no `null` check. Everything is
@@ -97,7 +98,7 @@ function(kommander_library target)
   target_include_directories(${target} PUBLIC "$<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>"
                              "$<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>")
   target_link_libraries(${target} PUBLIC CAF::core CAF::io
-                        PRIVATE CppHttplib::CppHttplib OpenSSL::SSL RocksDB::rocksdb-shared spdlog::spdlog SQLite::SQLite3
+                        PRIVATE OpenSSL::SSL RocksDB::rocksdb-shared spdlog::spdlog SQLite::SQLite3
                                 xxHash::xxhash)
   if(KOMMANDER_SANITIZE)
     target_link_options(${target} PUBLIC -fsanitize=${KOMMANDER_SANITIZE})

@@ -60,7 +60,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libkommander-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "The static library, its headers, and a package for CMake.")
 # What the CMake package looks for, and what links the static library.
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libcaf-dev (>= 0.17.6), libcaf-dev (<< 0.18), libcpp-httplib-dev, \
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libcaf-dev (>= 0.17.6), libcaf-dev (<< 0.18), \
 librocksdb-dev, libspdlog-dev, libsqlite3-dev, libssl-dev, libxxhash-dev")
 
 set(CPACK_DEBIAN_SERVER_PACKAGE_NAME kommander-server)

@@ -15,14 +15,14 @@ endfunction()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
                   ctl/health.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp COLD
-                  LINK CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
+                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/guard.cpp COLD
+                  LINK kommander_kv CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
 
 kommander_example(hello guide/1_hello.cpp COLD LINK kommander::testing)
 
 # The replicated key-value store: a library, because programs and tests use it.
-add_library(kommander_kv STATIC kv/database.cpp kv/partition_data.cpp kv/machine.cpp kv/store.cpp)
-target_link_libraries(kommander_kv PRIVATE kommander_flags PUBLIC kommander::kommander RocksDB::rocksdb-shared)
+add_library(kommander_kv STATIC kv/client.cpp kv/messages.cpp kv/rules.cpp kv/watch.cpp kv/http.cpp kv/json.cpp kv/openapi.cpp)
+target_link_libraries(kommander_kv PRIVATE kommander_flags OpenSSL::Crypto PUBLIC kommander::kommander nlohmann_json::nlohmann_json)
 kommander_compile_as(kommander_kv actor)
 kommander_compile_together(kommander_kv)
 kommander_example(kv kv/main.cpp COLD LINK kommander_allocator kommander_kv kommander::testing)
@@ -35,7 +35,8 @@ target_link_libraries(kommander_server_options PRIVATE kommander_flags kommander
 target_compile_definitions(kommander_server_options PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_compile_as(kommander_server_options cold)
 kommander_compile_together(kommander_server_options)
-kommander_example(kommander-server server/main.cpp server/ledger.cpp server/log_file.cpp server/service.cpp
+kommander_example(kommander-server server/main.cpp server/files.cpp server/ledger.cpp server/log_file.cpp server/machines.cpp
+                  server/service.cpp
                   LINK kommander_allocator kommander_kv kommander_server_options spdlog::spdlog xxHash::xxhash ${CMAKE_DL_LIBS})
 if(kommander_caf STREQUAL "v1") # GCC 12 misreads the reference count of CAF's promises
   target_compile_options(kommander-server PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-use-after-free>)

@@ -89,8 +89,8 @@ pid_of() {
 start_server() {
   [ ! -e "$scratch/$1/output" ] || mv "$scratch/$1/output" "$scratch/$1/output-before"
   "$programs/kommander-server" --initial-cluster "$cluster" --initial-cluster-partitions "$partitions" \
-    --raft-nodename "$1" --client-port "$(cat "$scratch/$1/client-port")" --http-port "$(cat "$scratch/$1/http-port")" --wal-path "$scratch/$1/log" \
-    --apply-log "$scratch/$1/applied" --digest-file "$scratch/$1/digest" \
+    --raft-nodename "$1" --client-port "$(cat "$scratch/$1/client-port")" --http-port "$(cat "$scratch/$1/http-port")" \
+    --data-dir "$scratch/$1/data" --machine ledger --apply-log "$scratch/$1/applied" --digest-file "$scratch/$1/digest" \
     --heartbeat-interval 100 --check-leader-interval 50 --start-election-timeout 400 --end-election-timeout 800 \
     >"$scratch/$1/output" 2>&1 &
   echo $! >"$scratch/$1/pid"
@@ -229,8 +229,19 @@ sed 's/^\([0-9]*\) \([0-9]*\) \([0-9]*\) \(.*\)/    partition \1: \3 lines up to
 for name in $names; do
   check "$name has each acknowledged line" holds_all "$name"
 done
-say "The command line tool, which the steps above do not need:"
+
+say "The key-value store, which a server has unless it is asked for the ledger:"
 build release kommanderctl
+next_port
+"$programs/kommander-server" --data-dir "$scratch/store" --client-port "$port" >"$scratch/store-output" 2>&1 &
+store=$!
+pids="$pids $store"
+puts_and_gets() {
+  until_true 20 grep -qs ' is up ' "$scratch/store-output" &&
+    "$programs/kommanderctl" --node "127.0.0.1:$port" put users/ann Ann >/dev/null &&
+    [ "$("$programs/kommanderctl" --node "127.0.0.1:$port" get users/ann)" = Ann ] && kill "$store" && wait "$store"
+}
+check "kommanderctl gets the value that it has put" puts_and_gets
 if [ -n "$stay" ] && [ "$failed" -eq 0 ]; then
   say "The cluster runs until Ctrl-C. Each node shows all of it:"
   for name in $names; do

@@ -191,7 +191,7 @@ void declare(CLI::App& app, command_line& line, options& out) {
   app.set_version_flag("--version", "kommander-server " KOMMANDER_VERSION, "Print the version, and exit");
   app
     .add_flag("--check", out.only_checks,
-              "Check that this release reads the settings and the log of the stopped node, and exit")
+              "Check that this release reads the settings and the data directory of the stopped node, and exit")
     ->configurable(false);
   app.option_defaults()->group("Cluster"); // of the next options
   app
@@ -202,24 +202,36 @@ void declare(CLI::App& app, command_line& line, options& out) {
   app.add_option("--join", line.join, "Join the cluster of these members: name@host:port,...")
     ->multi_option_policy(CLI::MultiOptionPolicy::Join);
   declare_settings(app, out.raft, false);
-  app.option_defaults()->group("Log on disk");
+  app.option_defaults()->group("Data");
+  app
+    .add_option("--data-dir", out.raft.data_dir,
+                "Directory with all data of this node, in its folders log and store. Each of the two may be a link to "
+                "another disk")
+    ->capture_default_str();
+  app
+    .add_option(
+      "--machine", out.machine,
+      "State machine, the same on all nodes. kv: the key-value store. ledger: only a hash of the entries, for "
+      "demonstrations and tests")
+    ->check(CLI::IsMember({store_machine, ledger_machine}))
+    ->capture_default_str();
+  app
+    .add_option("--store-memory-bytes", out.store_memory_bytes,
+                "Memory of the key-value store for its caches and unwritten changes, at least 8 MiB")
+    ->transform(decimal())
+    ->check(CLI::Range(std::uint64_t{8} << 20, std::uint64_t{1} << 40))
+    ->capture_default_str();
   app
     .add_option("--wal-adapter", out.wal_adapter,
                 "Storage of the log. auto: segment files, or what the folder has already")
     ->check(CLI::IsMember({"auto", "segment", "rocksdb", "sqlite", "memory"}))
     ->capture_default_str();
-  app.add_option("--wal-path", out.wal_path, "Folder of the log on disk");
   app.option_defaults()->group("Output");
   app.add_option("--log-file", out.log_file, "File for log lines, reopened on SIGHUP (default: standard output)");
-  auto* apply_log = app.add_option("--apply-log", out.apply_log,
-                                   "Folder for one file per partition with the entries applied since the start");
-  auto* digest_file = app.add_option("--digest-file", out.digest_file,
-                                     "File for a hash of each partition, written on SIGUSR1 and at the end");
-  app
-    .add_option("--kv-path", out.kv_path,
-                "Serve the replicated key-value store of examples/kv, with its data in this folder")
-    ->excludes(apply_log)
-    ->excludes(digest_file);
+  app.add_option("--apply-log", out.apply_log,
+                 "With --machine ledger: folder for one file per partition with the entries applied since the start");
+  app.add_option("--digest-file", out.digest_file,
+                 "With --machine ledger: file for a hash of each partition, written on SIGUSR1 and at the end");
   app.footer("With --node-auth-mode shared-secret, the default secret is in the environment variable "
              + std::string{secret_variable}
              + ". Lists of processes show a secret on the command line, so a file is safer.");
@@ -259,8 +271,7 @@ void declare_discovery(CLI::App& app, command_line& line, options& out) {
 // -- the configuration file -------------------------------------------------------------------------------------------
 
 /// Lines of the file without # in front. The service of the Debian package needs them.
-const std::map<std::string, std::string> service_values{{"wal-path", "/var/lib/kommander/log"},
-                                                        {"client-port", "7101"}};
+const std::map<std::string, std::string> service_values{{"data-dir", "/var/lib/kommander"}, {"client-port", "7101"}};
 
 /// Returns the setting of an option, or null.
 const kommander::setting_info* setting_of(const CLI::Option& option) {

@@ -36,7 +36,7 @@ spec:
     metadata:
       labels: {app: kommander}
     spec:
-      terminationGracePeriodSeconds: 15 # the node hands over its leaderships, and ends within five seconds
+      terminationGracePeriodSeconds: 15 # the node hands over its leaderships, and ends within ten seconds
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -52,6 +52,7 @@ spec:
       containers:
         - name: server
           image: kommander:0.1.0
+          # The server raises its limit of open files to 65,536, or to the hard limit of the container runtime.
           # Node 1 is kommander-0: the number 0 is not allowed.
           command: ["/bin/sh", "-c", 'exec kommander-server --raft-nodeid=$((${HOSTNAME##*-} + 1)) "$@"', "sh"]
           args:
@@ -60,7 +61,7 @@ spec:
             - --raft-host=0.0.0.0
             - --client-port=7101
             - --http-port=8080
-            - --wal-path=/var/lib/kommander/log
+            - --data-dir=/var/lib/kommander
             - --node-auth-mode=mutual-tls
             - --certificate=/etc/kommander/certificates/$(HOSTNAME).pem
             - --private-key=/etc/kommander/certificates/$(HOSTNAME).key
@@ -90,7 +91,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 2Gi}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kommander}

@@ -1,4 +1,4 @@
-/// State machine of the server. It counts and hashes the applied entries, so that nodes can be compared.
+/// State machine of `--machine ledger`. It counts and hashes the applied entries, so that nodes can be compared.
 #pragma once
 
 #include <kommander/kommander.hpp>

@@ -1,21 +1,21 @@
 /// kommander-server: a node from the command line. handbook/signals.md lists its signals.
-#include "../kv/machine.hpp"
-#include "ledger.hpp"
+#include "files.hpp"
 #include "log_file.hpp"
+#include "machines.hpp"
 #include "options.hpp"
 #include "service.hpp"
 
 #include <caf/io/all.hpp>
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <csignal>
-#include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iostream>
 #include <thread>
 
@@ -23,7 +23,7 @@ using namespace kommander;
 
 namespace {
 
-/// Maximum duration of a stop, in seconds. The library itself waits for at most four.
+/// Maximum duration of the node's stop, and then of the store's last flush, in seconds. The library waits for at most four.
 constexpr unsigned stop_seconds_max = 5;
 
 struct server_config : caf::actor_system_config {
@@ -53,26 +53,14 @@ void outlive_readers() {
       return;
 }
 
-/// Writes a line "partition last entries hash" per partition. The file appears complete, because it is renamed at the
-/// end.
-bool write_digests(const server::digests& all, const std::string& path) {
-  auto fresh = path + ".new";
-  std::ofstream out{fresh, std::ios::trunc};
-  for (const auto& next : all)
-    out << to_string(next.partition) << ' ' << to_string(next.last) << ' ' << next.entries << ' ' << std::hex
-        << next.hash << std::dec << '\n';
-  out.close();
-  return out.good() && std::rename(fresh.c_str(), path.c_str()) == 0;
-}
-
-void report_digests(caf::scoped_actor& self, const server::ledger_actor& ledger, const std::string& path) {
-  if (path.empty())
+/// Raises the limit of open files as far as allowed. The library reserves none for the table files of the store.
+void allow_open_files() {
+  constexpr rlim_t wanted = 65'536;
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0)
     return;
-  auto written = false;
-  self->request(ledger, caf::infinite, server::get_digests{})
-    .receive([&](const server::digests& all) { written = write_digests(all, path); }, [](const caf::error&) {});
-  if (!written)
-    std::cerr << "cannot write the digest file " << path << '\n';
+  limit.rlim_cur = std::max(limit.rlim_cur, std::min(limit.rlim_max, wanted));
+  ::setrlimit(RLIMIT_NOFILE, &limit); // the node warns of a limit that is too low
 }
 
 /// Creates the folders that the options name. Prints an error and returns false if this fails.
@@ -85,25 +73,14 @@ bool prepare_folders(const server::options& options) {
   return !error;
 }
 
-/// Reads the log without changing its content. Returns the exit status.
-int check_log(const server::options& options) {
-  if (!may_hold_log(options.wal_path)) {
-    std::cout << "The settings are valid. There is no log in '" << options.wal_path << "' yet.\n";
-    return EXIT_SUCCESS;
-  }
-  auto report = inspect_offline(server::log_of(options));
-  if (!report) {
-    std::cerr << report.error().message << '\n';
-    return EXIT_FAILURE;
-  }
-  for (const auto& group : report->groups)
-    if (!group.damage.empty()) {
-      std::cerr << "partition " << to_string(group.partition) << " is damaged: " << group.damage << '\n';
-      return EXIT_FAILURE;
-    }
-  std::cout << "The settings are valid. This release reads all " << report->groups.size()
-            << " partitions of the log.\n";
-  return EXIT_SUCCESS;
+/// Returns the exit status of `--check`.
+int check(const server::options& options) {
+  auto found = server::check_files(options);
+  if (found)
+    std::cout << "The settings are valid. " << *found << '\n';
+  else
+    std::cerr << found.error().message << '\n';
+  return found ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 /// Leaves the cluster. Prints an error and returns false if the node remains a member.
@@ -128,22 +105,19 @@ void read_files_again(const server::log_file_ptr& log) {
 }
 
 /// Runs the node until a signal ends it.
-int serve(caf::actor_system& system, const server::options& options, const server::log_file_ptr& log,
-          const sigset_t& signals) {
-  auto ledger = server::spawn_ledger(system, options.apply_log);
+int serve(caf::actor_system& system, const server::options& options, const server::data_dir& files,
+          const server::log_file_ptr& log, const sigset_t& signals) {
   raft_parts parts;
-  parts.wal = server::log_of(options);
+  parts.wal = server::log_of(options, files);
   parts.transport = middleman_transport();
   parts.bootstrap = {options.members, options.join, options.names};
   parts.discovery = server::finder_of(options, parts.transport);
-  auto machine = options.kv_path.empty() ? result{machine_handle{ledger}} : kv::spawn_machine(system, options.kv_path);
-  auto node =
-    machine ? spawn_raft(system, options.raft, std::move(parts), *machine) : result<raft_actor>{machine.error()};
+  auto machine = server::machine_of(system, options, files);
+  auto node = machine->start(std::move(parts));
   if (!node) {
     std::cerr << node.error().message << '\n';
     return EXIT_FAILURE;
   }
-  caf::scoped_actor self{system};
   // In a thread, because a full pipe must not delay the signals. As one piece, because the log uses the same stream.
   std::jthread greeting{[line = options.raft.effective_node_name() + " is up (process " + std::to_string(getpid())
                                 + ")\n"] { std::cout << line << std::flush; }};
@@ -153,7 +127,7 @@ int serve(caf::actor_system& system, const server::options& options, const serve
     if (signal == SIGHUP)
       read_files_again(log);
     else if (signal == SIGUSR1)
-      report_digests(self, ledger, options.digest_file);
+      machine->report_digests();
     else
       is_over = signal != SIGUSR2 || leave(*node);
   }
@@ -162,8 +136,9 @@ int serve(caf::actor_system& system, const server::options& options, const serve
   alarm(stop_seconds_max);
   if (auto stopped = call(*node, stop{}); !stopped)
     std::cerr << stopped.error().message << '\n';
-  report_digests(self, ledger, options.digest_file);
-  self->send_exit(ledger, caf::exit_reason::user_shutdown); // the ledger may wait for a disk
+  machine->report_digests();
+  alarm(stop_seconds_max);
+  machine.reset();
   greeting.join();
   std::cout << options.raft.effective_node_name() << " has stopped" << std::endl;
   return EXIT_SUCCESS;
@@ -173,6 +148,7 @@ int serve(caf::actor_system& system, const server::options& options, const serve
 
 int main(int argc, char** argv) {
   outlive_readers();
+  allow_open_files();
   auto signals = block_signals();
   auto parsed = server::parse(argc, argv);
   if (auto* end = std::get_if<server::early_end>(&parsed)) {
@@ -181,7 +157,7 @@ int main(int argc, char** argv) {
   }
   const auto& options = std::get<server::options>(parsed);
   if (options.only_checks)
-    return check_log(options);
+    return check(options);
   if (!prepare_folders(options))
     return server::bad_usage;
   auto log = options.log_file.empty() ? nullptr : std::make_shared<server::log_file>(options.log_file);
@@ -190,7 +166,12 @@ int main(int argc, char** argv) {
     return server::bad_usage;
   }
   server::write_log_to(log); // before there are loggers of the library
+  auto files = server::prepare_files(options);
+  if (!files) {
+    std::cerr << files.error().message << '\n';
+    return EXIT_FAILURE;
+  }
   server_config config;
   caf::actor_system system{config};
-  return serve(system, options, log, signals);
+  return serve(system, options, *files, log, signals);
 }

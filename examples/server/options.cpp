@@ -1,7 +1,7 @@
 #include "declarations.hpp"
 
 #include <algorithm>
-#include <filesystem>
+#include <array>
 #include <fstream>
 
 namespace server {
@@ -130,11 +130,39 @@ void apply_settings(const CLI::App& app, kommander::raft_config& raft) {
     raft.ping_timeout = std::min(raft.ping_timeout, raft.ping_interval / 2);
 }
 
-/// Returns the same path for all spellings of a folder, which need not exist.
-std::filesystem::path resolved_folder(const std::filesystem::path& folder) {
-  std::error_code error;
-  auto resolved = std::filesystem::weakly_canonical(std::filesystem::absolute(folder, error), error);
-  return (error ? folder : resolved) / "";
+/// Refuses options that would have no effect, because they belong to the other state machine.
+void apply_machine(const CLI::App& app, options& out) {
+  auto is_ledger = out.machine == ledger_machine;
+  for (std::string option : {"--apply-log", "--digest-file"})
+    if (!is_ledger && app.count(option) > 0)
+      refuse(option
+             + " is an option of the ledger, but this node serves the key-value store: remove it, or add "
+               "--machine ledger");
+  if (!is_ledger && out.wal_adapter == "memory")
+    refuse("--wal-adapter memory loses the log at each stop, but the key-value store stays on its disk: remove it, or "
+           "add --machine ledger");
+  for (std::string option : {"--store-memory-bytes", "--split-bytes"})
+    if (is_ledger && app.count(option) > 0)
+      refuse(option + " is an option of the key-value store: remove it, or remove --machine ledger");
+  if (!is_ledger)
+    return;
+  const kommander::raft_config usual; // the ledger has the defaults of the library
+  out.raft.split_bytes = usual.split_bytes;
+  if (app.count("--history-bytes-max") == 0)
+    out.raft.history_bytes_max = usual.history_bytes_max;
+  if (app.count("--node-queue-bytes-max") == 0)
+    out.raft.node_queue_bytes_max = usual.node_queue_bytes_max;
+}
+
+/// A server without a word about its place in a network is a single node for the programs of this machine.
+void apply_first_ports(const CLI::App& app, options& out) {
+  auto is_given = [&app](const char* option) { return app.count(option) > 0; };
+  if (std::ranges::any_of(std::array{"--raft-host", "--raft-port", "--client-port", "--http-port", "--initial-cluster",
+                                     "--join", "--node-auth-mode"},
+                          is_given))
+    return;
+  out.raft.client_port = 7101;
+  out.raft.http_port = 7201;
 }
 
 void check(const options& out) {
@@ -149,16 +177,16 @@ void check(const options& out) {
              "machines reach it, --allow-unauthenticated-cluster");
   if (auto valid = out.raft.validate(); !valid)
     refuse(valid.error().message);
-  if (out.wal_adapter != "memory" && out.wal_path.empty())
-    refuse("--wal-path is missing: name a folder for the log");
-  if (!out.kv_path.empty() && !out.wal_path.empty() && resolved_folder(out.kv_path) == resolved_folder(out.wal_path))
-    refuse("--kv-path and --wal-path name the same folder, " + out.wal_path + ": give each its own");
 }
 
 } // namespace
 
-kommander::wal_factory log_of(const options& x) {
-  return x.wal_adapter == "memory" ? kommander::memory_wal() : kommander::wal_by_name(x.wal_adapter, x.wal_path);
+kommander::raft_config store_defaults() {
+  kommander::raft_config raft;
+  raft.split_bytes = std::uint64_t{256} << 20;
+  raft.history_bytes_max = std::uint64_t{64} << 20;   // watches continue from these entries
+  raft.node_queue_bytes_max = std::size_t{128} << 20; // see handbook/sizing.md
+  return raft;
 }
 
 kommander::discovery_ptr finder_of(const options& x, const kommander::transport_ptr& net) {
@@ -170,7 +198,9 @@ kommander::discovery_ptr finder_of(const options& x, const kommander::transport_
 }
 
 std::variant<options, early_end> parse(int argc, char** argv) {
-  CLI::App app{"A node of a Kommander cluster. It applies committed entries to its own ledger.", "kommander-server"};
+  CLI::App app{"A node of a replicated key-value store. Without options, it is a single node at 127.0.0.1, with port "
+               "7101 for kommanderctl and port 7201 for HTTP.",
+               "kommander-server"};
   command_line line;
   options out;
   declare_all(app, line, out);
@@ -180,11 +210,11 @@ std::variant<options, early_end> parse(int argc, char** argv) {
     std::ranges::reverse(arguments); // CLI11 takes them from the back
     app.parse(arguments);
     apply_settings(app, out.raft);
+    apply_machine(app, out);
+    apply_first_ports(app, out);
     apply_members(app, line, out);
     apply_discovery(app, line, out);
     check(out);
-    if (!out.wal_path.empty())
-      out.raft.data_dir = out.wal_path; // only for the list of settings
   } catch (const CLI::CallForHelp&) {
     return early_end{0, short_help(app)};
   } catch (const CLI::CallForAllHelp&) {

@@ -1,6 +1,8 @@
 /// Command line of kommander-server.
 #pragma once
 
+#include "data_dir.hpp"
+
 #include <kommander/kommander.hpp>
 
 #include <map>
@@ -13,8 +15,11 @@ namespace server {
 /// Search for nodes that the command line does not name.
 enum class discovery_kind { none, multicast, dns };
 
+/// Returns the defaults for the key-value store.
+kommander::raft_config store_defaults();
+
 struct options {
-  kommander::raft_config raft;
+  kommander::raft_config raft = store_defaults();
   std::vector<kommander::node_info> members;       ///< First members, or with `join` the members to ask.
   std::map<kommander::node_id, std::string> names; ///< Names of `members`.
   bool join = false;                               ///< True if the node joins an existing cluster.
@@ -22,11 +27,11 @@ struct options {
   kommander::multicast_options multicast;
   kommander::dns_options dns;
   std::string wal_adapter = "auto"; ///< "memory", or a name for `wal_by_name`.
-  std::string wal_path;
+  std::string machine = store_machine;
+  std::size_t store_memory_bytes = kommander::store_options{}.memory_bytes;
   bool only_checks = false; ///< True if the program checks the settings and the log, and starts no node.
   std::string log_file;     ///< File for log lines. Empty: standard output.
   std::string apply_log;    ///< Folder for one file per partition with the applied entries. Empty: none.
-  std::string kv_path;      ///< Folder of the key-value store. Empty: the ledger is the state machine.
   std::string digest_file;  ///< File for hashes of the partitions. Empty: none.
 };
 
@@ -38,9 +43,6 @@ struct early_end {
 
 /// Exit status for invalid options.
 constexpr int bad_usage = 2;
-
-/// Returns the log of the command line.
-kommander::wal_factory log_of(const options& x);
 
 /// Returns the discovery of the command line, or null. DNS asks for ids through `net`.
 kommander::discovery_ptr finder_of(const options& x, const kommander::transport_ptr& net);

@@ -66,7 +66,7 @@ CAF_TEST(a server without a reserve continues by itself when its full disk has s
     options.arguments.push_back("--disk-reserve-bytes=0");
     try {
       cluster servers{options};
-      servers.wal_path(0) = disk.path() + "/wal";
+      servers.data_dir(0) = disk.path() + "/data";
       servers.start_all();
       client user{servers};
       user.await_all_ready();

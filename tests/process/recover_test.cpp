@@ -22,12 +22,12 @@ constexpr int bad_usage = 2;
 constexpr std::size_t survivor = 2;
 
 /// Runs `kommanderctl inspect` or `recover` on the survivor's log.
-finished_program on_log(const cluster& servers, std::vector<std::string> words, const std::string& log) {
+finished_program on_log(const cluster& servers, std::vector<std::string> words, const std::string& data_dir) {
   std::string members = "--members=";
   for (std::size_t i = 0; i < servers.size(); ++i)
     members += cluster::name_of(i) + "@" + to_string(servers.raft_address(i)) + ",";
   members.pop_back();
-  words.insert(words.end(), {members, "--wal-path=" + log});
+  words.insert(words.end(), {members, "--data-dir=" + data_dir});
   auto result = run_ctl(servers, {}, words);
   CAF_MESSAGE(result.output);
   return result;
@@ -35,7 +35,7 @@ finished_program on_log(const cluster& servers, std::vector<std::string> words, 
 
 finished_program recover(cluster& servers, std::vector<std::string> more) {
   more.insert(more.begin(), {"recover", cluster::name_of(survivor), "--yes"});
-  return on_log(servers, std::move(more), servers.wal_path(survivor));
+  return on_log(servers, std::move(more), servers.data_dir(survivor));
 }
 
 /// Returns the random id of the cluster in the output of `recover`.
@@ -74,7 +74,7 @@ CAF_TEST(the last of three servers continues alone and the others return with em
     CAF_CHECK(early.says(to_string(servers.raft_address(1))));
     servers.kill(1);
     CAF_CHECK(recover(servers, {}).end == (ending{bad_usage, 0}));
-    auto inspected = on_log(servers, {"inspect"}, servers.wal_path(survivor));
+    auto inspected = on_log(servers, {"inspect"}, servers.data_dir(survivor));
     CAF_CHECK(inspected.end == ending{});
     CAF_CHECK(inspected.says("LAST ENTRY"));
     CAF_CHECK(inspected.says("n1 n2 n3"));
@@ -159,7 +159,7 @@ CAF_TEST(placed partitions get new replicas after a recovery) {
     CAF_CHECK_EQUAL(user.verdict(), "");
     for (std::size_t i = 0; i < servers.size(); ++i)
       servers.kill(i);
-    CAF_CHECK(run_ctl(servers, {}, {"inspect", "--wal-path=" + servers.wal_path(survivor)}).says("n1 n2 n3"));
+    CAF_CHECK(run_ctl(servers, {}, {"inspect", "--data-dir=" + servers.data_dir(survivor)}).says("n1 n2 n3"));
     CAF_CHECK(recover(servers, {"--reason=two of three are lost"}).says("recovered from n3"));
     servers.start(survivor);
     user.await_ready(survivor);

@@ -73,7 +73,7 @@ CAF_TEST(an invalid value is named with its option) {
     {"--raft-port", "x1", {"--raft-port", "x1"}},
     {"--client-port", "-1", {"--client-port", "-1"}},
     {"--wal-adapter", "floppy", {"--wal-adapter", "floppy", "rocksdb"}},
-    {"--wal-path", "", {"--wal-path"}},
+    {"--data-dir", "", {"--data-dir"}},
     {"--heartbeat-interval", "soon", {"--heartbeat-interval", "soon"}},
     {"--heartbeat-interval", "0", {"--heartbeat-interval", "0"}},
     {"--heartbeat-interval", "5000", {"heartbeat_interval", "5 s"}},
@@ -92,7 +92,7 @@ CAF_TEST(an invalid value is named with its option) {
     CAF_MESSAGE(x.option << "=" << x.value);
     auto words = x.words;
     CAF_CHECK(refuses(run_server(one.scratch(), with(one.command_line(0), x.option, x.value)), bad_usage, words));
-    CAF_CHECK(!std::filesystem::exists(one.wal_path(0)));
+    CAF_CHECK(!std::filesystem::exists(one.data_dir(0)));
   }
 }
 
@@ -103,7 +103,7 @@ CAF_TEST(a data directory that cannot be used is named) {
   std::filesystem::create_directory(scratch / "locked");
   std::filesystem::permissions(scratch / "locked", std::filesystem::perms::none);
   for (const std::string& path : {scratch / "file", scratch / "file" + "/below", scratch / "locked"}) {
-    auto said = run_server(scratch, with(one.command_line(0), "--wal-path", path), true);
+    auto said = run_server(scratch, with(one.command_line(0), "--data-dir", path), true);
     CAF_CHECK(refuses(said, cannot_run, {path}));
   }
 }
@@ -142,8 +142,8 @@ CAF_TEST(a refused node changes neither its log nor the others) {
     user.await_progress(50);
     auto before = user.leaders(0);
     auto line = servers.command_line(2);
-    CAF_CHECK(refuses(run_server(scratch, with(line, "--wal-path", servers.wal_path(0))), cannot_run,
-                      {servers.wal_path(0)})); // a running node has locked it
+    CAF_CHECK(refuses(run_server(scratch, with(line, "--data-dir", servers.data_dir(0))), cannot_run,
+                      {servers.data_dir(0)})); // a running node has locked it
     CAF_CHECK(refuses(run_server(scratch, with(line, "--cluster-id", "another")), cannot_run,
                       {"another", servers.options().cluster_id}));
     CAF_CHECK(refuses(run_server(scratch, with(with(line, "--raft-nodename", "n2"), "--raft-port",
@@ -164,7 +164,7 @@ CAF_TEST(a node of another cluster finds no leader and causes no election) {
     user.run();
     user.await_progress(50);
     auto before = user.leaders(0);
-    auto line = with(with(servers.command_line(2), "--cluster-id", "another"), "--wal-path", servers.scratch() / "new");
+    auto line = with(with(servers.command_line(2), "--cluster-id", "another"), "--data-dir", servers.scratch() / "new");
     auto output = servers.scratch() / "stranger";
     child stranger{{line, output, false}};
     // Longer than the time until a campaign.

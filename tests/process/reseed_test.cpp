@@ -8,7 +8,7 @@
 #include <httplib.h>
 #include <rocksdb/db.h>
 
-#include "examples/kv/store.hpp"
+#include "examples/kv/messages.hpp"
 #include "tests/process/harness/program.hpp"
 #include "tests/process/harness/test.hpp"
 #include "tests/support/eventually.hpp"
@@ -50,12 +50,14 @@ CAF_TEST(check names the replica that differs and its reseed makes all replicas 
     caf::actor_system system{config};
     auto first = kommander::connect(system, servers.client_address(0), std::chrono::minutes{1});
     CAF_REQUIRE(first.ok());
-    CAF_REQUIRE(kommander::test::eventually([&] { return kv::store{*first}.put("users/ann", "right").ok(); }));
+    auto put = kommander::encode(kv::wire::command{kv::transaction{}.put("users/ann", "right")});
+    const kommander::propose write{.type = kv::wire::entry_type, .payloads = put, .key = "users/ann"};
+    CAF_REQUIRE(kommander::test::eventually([&] { return kommander::call(*first, write).ok(); }));
     CAF_CHECK(tool({"check"}).end == ending{});
 
     CAF_REQUIRE(servers.terminate(1) == ending{});
     CAF_CHECK(tool({"reseed", "n2", "1", "--yes"}).says("Start the node first"));
-    CAF_REQUIRE(spoil_store(servers.applied_path(1)) > 0);
+    CAF_REQUIRE(spoil_store(servers.store_path(1)) > 0);
     servers.start(1);
     user.await_all_ready();
     auto found = tool({"check"});

@@ -59,7 +59,7 @@ CAF_TEST(a node with a full disk does not stop the others and catches up when th
     return;
   try {
     cluster servers;
-    servers.wal_path(0) = disk.path() + "/wal";
+    servers.data_dir(0) = disk.path() + "/data";
     servers.start_all();
     client user{servers};
     user.await_all_ready();

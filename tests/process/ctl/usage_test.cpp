@@ -24,47 +24,46 @@ finished_program run(std::vector<std::string> arguments) {
 } // namespace
 
 CAF_TEST(wrong usage of each command is refused and the help is named) {
-  const std::vector<std::vector<std::string>> wrong{
-    {},
-    {"stats"},
-    {"status", "1"},
-    {"members", "n1"},
-    {"partitions", "one"},
-    {"top", "--interval", "0"},
-    {"settings", "n1", "n2"},
-    {"metrics", "n1", "n2"},
-    {"events", "n1", "n2"},
-    {"log"},
-    {"drain"},
-    {"maintenance", "n1"},
-    {"maintenance", "maybe", "n1"},
-    {"transfer"},
-    {"transfer", "-1"},
-    {"remove-member"},
-    {"reseed", "n1"},
-    {"create", "--keys", "1"},
-    {"split"},
-    {"split", "1", "--at", "0"},
-    {"merge", "1"},
-    {"remove"},
-    {"replication"},
-    {"cancel"},
-    {"propose", "1", "Said"},
-    {"propose", "any", "Said", "hello"},
-    {"query", "1"},
-    {"query", "1", "x", "--policy", "all"},
-    {"inspect"},
-    {"recover", "n1", "--wal-path", "x"},
-    {"recover", "--wal-path", "x", "--reason", "y"},
-    {"copy-log", "--wal-path", "x"},
-    {"copy-log", "--wal-path", "x", "--to-path", "y", "--to-adapter", "z"}};
+  const std::vector<std::vector<std::string>> wrong{{},
+                                                    {"stats"},
+                                                    {"status", "1"},
+                                                    {"members", "n1"},
+                                                    {"partitions", "one"},
+                                                    {"top", "--interval", "0"},
+                                                    {"settings", "n1", "n2"},
+                                                    {"metrics", "n1", "n2"},
+                                                    {"events", "n1", "n2"},
+                                                    {"log"},
+                                                    {"drain"},
+                                                    {"maintenance", "n1"},
+                                                    {"maintenance", "maybe", "n1"},
+                                                    {"transfer"},
+                                                    {"transfer", "-1"},
+                                                    {"remove-member"},
+                                                    {"reseed", "n1"},
+                                                    {"create", "--keys", "1"},
+                                                    {"split"},
+                                                    {"split", "1", "--at", "0"},
+                                                    {"merge", "1"},
+                                                    {"remove"},
+                                                    {"replication"},
+                                                    {"cancel"},
+                                                    {"propose", "1", "Said"},
+                                                    {"propose", "any", "Said", "hello"},
+                                                    {"query", "1"},
+                                                    {"query", "1", "x", "--policy", "all"},
+                                                    {"inspect"},
+                                                    {"recover", "n1", "--data-dir", "x"},
+                                                    {"recover", "--data-dir", "x", "--reason", "y"},
+                                                    {"copy-log"},
+                                                    {"copy-log", "--data-dir", "x", "--to-adapter", "z"}};
   for (const auto& arguments : wrong) {
     auto result = run(arguments);
     CAF_CHECK(result.end == (ending{2, 0}));
     CAF_CHECK(result.says("--help"));
   }
   CAF_CHECK(run({"status", "--node", "somewhere"}).says("somewhere"));
-  CAF_CHECK(run({"inspect", "--wal-path", "x", "--members", "n1"}).says("name@host:port"));
+  CAF_CHECK(run({"inspect", "--data-dir", "x", "--members", "n1"}).says("name@host:port"));
 }
 
 CAF_TEST(the order of an export alone makes no replicas different) {
@@ -96,10 +95,9 @@ CAF_TEST(commands for a stopped node create no log at a mistyped path) {
   std::filesystem::create_directories(folder / "n1/log");
   std::ofstream{folder / "n1/notes"} << "another file";
   for (const auto& path : {folder / "typo", folder / "n1"})
-    for (auto arguments : {std::vector<std::string>{"inspect"},
-                           {"copy-log", "--to-path", folder / "copy"},
-                           {"recover", "n1", "--reason", "test", "--yes"}}) {
-      arguments.push_back("--wal-path=" + path);
+    for (auto arguments :
+         {std::vector<std::string>{"inspect"}, {"copy-log"}, {"recover", "n1", "--reason", "test", "--yes"}}) {
+      arguments.push_back("--data-dir=" + path);
       auto result = run(arguments);
       CAF_CHECK(result.end == (ending{1, 0}) && result.says("no log in '" + path));
     }

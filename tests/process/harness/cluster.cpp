@@ -30,7 +30,8 @@ cluster::cluster(cluster_options options) : options_{std::move(options)} {
     fs::create_directory(scratch_ / name_of(i));
     nodes_.push_back({next_port(),
                       next_port(),
-                      file_of(i, "wal"),
+                      options_.serves_http ? next_port() : std::uint16_t{0},
+                      file_of(i, "data"),
                       file_of(i, "applied"),
                       program_path(KOMMANDER_SERVER),
                       child{},
@@ -59,8 +60,20 @@ endpoint cluster::client_address(std::size_t node) const {
   return {host_of(node), nodes_[node].client_port};
 }
 
-std::string& cluster::wal_path(std::size_t node) {
-  return nodes_[node].wal_path;
+endpoint cluster::http_address(std::size_t node) const {
+  return {host_of(node), nodes_[node].http_port};
+}
+
+std::string& cluster::data_dir(std::size_t node) {
+  return nodes_[node].data_dir;
+}
+
+std::string cluster::wal_path(std::size_t node) const {
+  return nodes_[node].data_dir + "/log";
+}
+
+std::string cluster::store_path(std::size_t node) const {
+  return nodes_[node].data_dir + "/store";
 }
 
 std::string cluster::file_of(std::size_t node, const std::string& what) const {
@@ -94,12 +107,15 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
                                   "--client-port=" + std::to_string(nodes_[node].client_port),
                                   "--cluster-id=" + options_.cluster_id,
                                   "--wal-adapter=" + options_.wal_adapter,
-                                  "--wal-path=" + nodes_[node].wal_path,
+                                  "--data-dir=" + self.data_dir,
                                   "--heartbeat-interval=" + text(options_.heartbeat),
                                   "--check-leader-interval=" + text(options_.heartbeat / 2),
                                   "--start-election-timeout=" + text(options_.election_min),
-                                  "--end-election-timeout=" + text(options_.election_max),
-                                  (options_.serves_store ? "--kv-path=" : "--apply-log=") + self.applied_path};
+                                  "--end-election-timeout=" + text(options_.election_max)};
+  if (!options_.serves_store)
+    result.insert(result.end(), {"--machine=ledger", "--apply-log=" + self.applied_path});
+  if (options_.serves_http)
+    result.push_back("--http-port=" + std::to_string(self.http_port));
   if (self.finds.empty())
     result.push_back((self.asks.empty() ? "--initial-cluster=" : "--join=") + members);
   result.insert(result.end(), self.finds.begin(), self.finds.end());
@@ -114,7 +130,8 @@ std::size_t cluster::add_node(std::vector<std::string> arguments) {
   fs::create_directory(scratch_ / name_of(number));
   nodes_.push_back({next_port(),
                     next_port(),
-                    file_of(number, "wal"),
+                    options_.serves_http ? next_port() : std::uint16_t{0},
+                    file_of(number, "data"),
                     file_of(number, "applied"),
                     program_path(KOMMANDER_SERVER),
                     child{},

@@ -33,7 +33,8 @@ struct cluster_options {
   std::vector<std::string> arguments = {}; ///< Additional arguments for all nodes.
   const network* net = nullptr;            ///< Network with a place for each node. Null: all nodes are on loopback.
   std::string wal_adapter = "auto";        ///< As `--wal-adapter`.
-  bool serves_store = false;               ///< True if the nodes serve the key-value store, in their `applied_path`.
+  bool serves_store = false;               ///< True if the nodes serve the key-value store, and not the ledger.
+  bool serves_http = false;                ///< True if each node has an HTTP port, at `http_address`.
 };
 
 /// Node 0 is called "n1", node 1 "n2", and so on. The logs are on disk, with sync.
@@ -55,10 +56,17 @@ public:
   [[nodiscard]] kommander::endpoint raft_address(std::size_t node) const;
   [[nodiscard]] kommander::endpoint client_address(std::size_t node) const;
 
-  /// Directory of a node's log. It may be changed while the node is down.
-  [[nodiscard]] std::string& wal_path(std::size_t node);
+  /// Address of a node's HTTP port, which is open with `cluster_options::serves_http`.
+  [[nodiscard]] kommander::endpoint http_address(std::size_t node) const;
 
-  /// Folder with the entries that a node has applied. It may be changed while the node is down.
+  /// Data directory of a node. It may be changed while the node is down.
+  [[nodiscard]] std::string& data_dir(std::size_t node);
+
+  /// Folders of the log and the store in `data_dir`.
+  [[nodiscard]] std::string wal_path(std::size_t node) const;
+  [[nodiscard]] std::string store_path(std::size_t node) const;
+
+  /// Folder with the entries that a node's ledger has applied. It may be changed while the node is down.
   [[nodiscard]] std::string& applied_path(std::size_t node);
 
   /// Path of a node's program: kommander-server. It may be changed while the node is down.
@@ -115,7 +123,8 @@ private:
   struct member {
     std::uint16_t raft_port;
     std::uint16_t client_port;
-    std::string wal_path;
+    std::uint16_t http_port;
+    std::string data_dir;
     std::string applied_path;
     std::string program;
     child process;

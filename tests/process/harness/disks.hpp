@@ -22,7 +22,7 @@ inline void await_vote(cluster& servers, client& user, std::size_t node, const s
 inline void replace_disk(cluster& servers, client& user, std::size_t node,
                          const std::set<std::size_t>& voters = {0, 1, 2}) {
   servers.kill(node);
-  std::filesystem::remove_all(servers.wal_path(node));
+  std::filesystem::remove_all(servers.data_dir(node));
   servers.start(node);
   await_vote(servers, user, node, voters);
 }
@@ -48,13 +48,13 @@ public:
       line_{with(servers.command_line(settings), {{"--raft-nodename", name_},
                                                   {"--raft-port", std::to_string(where_.port)},
                                                   {"--client-port", std::to_string(next_port())},
-                                                  {"--wal-path", wal_path()},
+                                                  {"--data-dir", data_dir()},
                                                   {"--apply-log", output_ + "-applied"}})} {
     // nop
   }
 
-  [[nodiscard]] std::string wal_path() const {
-    return output_ + "-wal";
+  [[nodiscard]] std::string data_dir() const {
+    return output_ + "-data";
   }
 
   [[nodiscard]] const kommander::endpoint& address() const {

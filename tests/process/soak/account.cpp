@@ -17,7 +17,7 @@ kv::transaction account::begin(const std::map<std::string, std::string>& values)
   for (const auto& [name, value] : values)
     work.put(prefix_ + name, value);
   for (const auto& change : work.changes)
-    open_[writes_].values[change.key] = imprint_of(change);
+    open_[writes_].values[change.key] = imprint_of({change.key, *change.value});
   return work;
 }
 

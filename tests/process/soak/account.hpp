@@ -1,7 +1,7 @@
 /// What one folder of the store must contain, given the writes of its only writer and their answers.
 #pragma once
 
-#include "examples/kv/protocol.hpp"
+#include "examples/kv/kv.hpp"
 
 #include <map>
 #include <span>
@@ -44,7 +44,7 @@ public:
   /// Takes the answer to the last write.
   void end(kommander::proposal_outcome answer);
 
-  /// Takes the next changes after `latest`, from a read that began after the last answer. Empty: there are none.
+  /// Takes the next changes after `latest`. Empty: a read that began after the last answer has found no later one.
   void take(const std::vector<kv::item>& changes);
 
   /// True if the changes have not shown an acknowledged write yet.

@@ -31,10 +31,11 @@ kv::transaction write(account& folder, const std::string& name, proposal_outcome
 }
 
 /// Returns the changes of a store that applies a write.
-std::vector<kv::item> changes_of(kv::transaction work, std::uint64_t revision) {
-  for (auto& each : work.changes)
-    each.changed = kv::revision{revision};
-  return work.changes;
+std::vector<kv::item> changes_of(const kv::transaction& work, std::uint64_t revision) {
+  std::vector<kv::item> changes;
+  for (const auto& each : work.changes)
+    changes.push_back({each.key, *each.value, kv::revision{revision}});
+  return changes;
 }
 
 /// Applies a write on the leader and on a replica.

@@ -84,8 +84,7 @@ void life::replace_disks() {
     steps_.await_status(0, {"can-stop", "--wait", cluster::name_of(node)});
     step("empty disk for " + cluster::name_of(node));
     steps_.stop(node);
-    std::filesystem::remove_all(nodes.wal_path(node));
-    std::filesystem::remove_all(nodes.applied_path(node));
+    std::filesystem::remove_all(nodes.data_dir(node));
     steps_.start(node);
     steps_.await_status(0, {"can-stop", "--wait", cluster::name_of(after(node))});
   }
@@ -167,7 +166,7 @@ void life::restore(const std::string& backup, const std::vector<kv::revision>& a
   auto restored = make_servers(run_, 1, nullptr);
   try {
     auto member = cluster::name_of(0) + "@" + to_string(restored->raft_address(0));
-    steps_.require({"restore", backup, member, "--wal-path", restored->wal_path(0)});
+    steps_.require({"restore", backup, member, "--data-dir", restored->data_dir(0)});
     restored->start(0);
     watch_.await("the restored node is ready", [&] {
       if (!restored->process(0).alive())

@@ -1,5 +1,7 @@
 #include "tests/process/soak/handbook.hpp"
 
+#include "examples/kv/messages.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <signal.h>
@@ -132,7 +134,7 @@ void handbook::await_catch_up(std::size_t node) {
 
 /// A log has the entries up to the next compaction, and those that arrive during it.
 bool handbook::has_short_logs(std::size_t node) {
-  auto bytes_max = 2 * compaction_bytes(run_) + 2 * value_source::bytes_max;
+  auto bytes_max = history_bytes + 2 * compaction_bytes(run_) + 2 * kv::transaction_bytes_max;
   auto status = watch_.status_of(node);
   return status && std::ranges::all_of(status->partitions, [&](const auto& x) { return x.log_bytes <= bytes_max; });
 }
@@ -154,28 +156,46 @@ void handbook::await_health() {
 
 // -- data -------------------------------------------------------------------------------------------------------------
 
+namespace {
+
+/// The node first applies all acknowledged entries.
+template <class Answer>
+kommander::result<Answer> read_replica(const kommander::raft_actor& node, std::uint32_t hash,
+                                       const kv::wire::question& question) {
+  auto found = kommander::call(node, kommander::query{.payload = kommander::encode(question),
+                                                      .policy = kommander::read_policy::follower,
+                                                      .key = kommander::request_key::of_hash(hash)});
+  return found ? kommander::decode<Answer>(found->answer) : found.error();
+}
+
+} // namespace
+
 void handbook::compare(servers& nodes, std::size_t node, const writer& folder, kv::revision wanted) {
   auto where = folder.prefix() + " on " + (&nodes == &place_.nodes() ? cluster::name_of(node) : "the restored node");
   imprints found;
   std::optional<kv::revision> begun;
   kv::revision ended;
-  auto is_complete = false;
+  std::optional<std::string> rest{""};
   auto read_page = [&] {
-    kv::store replica{nodes.handle(place_.system(), node)};
-    replica.replicas = kommander::read_policy::follower; // the node first applies all acknowledged entries
-    auto page = replica.scan(folder.prefix(), found.empty() ? std::string{} : found.rbegin()->first);
-    if (!page) {
+    auto replica = nodes.handle(place_.system(), node);
+    auto hash = kommander::route_key(folder.prefix());
+    const kv::wire::read_key last_write{folder.prefix() + "number"};
+    auto before = read_replica<std::optional<kv::item>>(replica, hash, last_write);
+    auto page =
+      read_replica<kv::wire::part>(replica, hash, kv::wire::read_part{folder.prefix(), *rest, {}, hash, hash});
+    auto later = read_replica<std::optional<kv::item>>(replica, hash, last_write);
+    if (!before || !page || !later) {
       nodes.disconnect(node);
       return false;
     }
-    begun = begun.value_or(page->latest);
-    ended = page->latest;
-    is_complete = page->items.empty();
+    begun = begun.value_or(before->value_or(kv::item{}).changed);
+    ended = later->value_or(kv::item{}).changed;
+    rest = page->rest;
     for (const auto& each : page->items)
       found[each.key] = imprint_of(each);
     return true;
   };
-  while (!is_complete)
+  while (rest)
     watch_.await("a scan of " + where + " succeeds", read_page);
   if (*begun < wanted)
     throw test_failure{where + " ends at revision " + to_string(*begun) + ", before the write " + to_string(wanted)};

@@ -34,7 +34,7 @@ public:
 
   /// Returns a client that lives as long as the run.
   [[nodiscard]] kv::store store() const {
-    return kv::store{client_};
+    return kv::store{place_.system(), client_};
   }
 
   std::atomic<bool> wants_large{false}; ///< See `growing_files`.

@@ -139,7 +139,7 @@ void observer::look_at_processes() {
     bound_memory(name, process);
     bound("descriptors", name, process.descriptors(), descriptors_max);
     bound("MiB of log", name, bytes_on_disk(nodes.wal_path(node)) / mebibyte, log_mebibytes_max);
-    bound("MiB of store", name, bytes_on_disk(nodes.applied_path(node)) / mebibyte, store_max);
+    bound("MiB of store", name, bytes_on_disk(nodes.store_path(node)) / mebibyte, store_max);
   }
 }
 

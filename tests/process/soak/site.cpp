@@ -64,6 +64,8 @@ std::unique_ptr<servers> make_servers(const plan& run, std::size_t nodes, const 
   options.cluster_id = usual.cluster_id;
   options.net = net;
   options.serves_store = true;
+  options.arguments.emplace_back("--split-bytes=0"); // each writer has its partition, and the files are one folder
+  options.arguments.push_back("--history-bytes-max=" + std::to_string(history_bytes));
   if (net != nullptr) // the network has no other users
     options.arguments.emplace_back("--allow-unauthenticated-cluster");
   if (!run.is_long())
@@ -86,10 +88,8 @@ site::site(const plan& run) : nodes_{make_servers(run, size, net_.problem().empt
     const auto& made = disks_.emplace_back(nodes_->scratch() / cluster::name_of(node) + "/disk.img",
                                            (run.is_long() ? 8192 : 2048) * mebibyte);
     disk_problem_ = made.problem();
-    if (made.available()) {
-      nodes_->wal_path(node) = made.path() + "/log";
-      nodes_->applied_path(node) = made.path() + "/store";
-    }
+    if (made.available())
+      nodes_->data_dir(node) = made.path() + "/data";
   }
   kommander::set_log_level("error"); // the clients would report each lost connection
   system_ = std::make_unique<caf::actor_system>(config_);

@@ -40,6 +40,9 @@ private:
 /// Returns servers with the store, which are not started yet. `net`: null for loopback.
 std::unique_ptr<servers> make_servers(const plan& run, std::size_t nodes, const process_test::network* net);
 
+/// Setting `history_bytes_max` of the servers: the watches of the writers are never further behind.
+inline constexpr std::uint64_t history_bytes = 2 * mebibyte;
+
 /// Returns the setting `compact_every_bytes` of the servers.
 std::uint64_t compaction_bytes(const plan& run);
 

@@ -11,7 +11,7 @@ namespace soak {
 class value_source {
 public:
   /// Larger files give only their beginning.
-  static constexpr std::size_t bytes_max = 2 * mebibyte;
+  static constexpr std::size_t bytes_max = mebibyte; ///< Limit of the store for a value.
 
   /// Throws if the plan names a folder without files.
   explicit value_source(const plan& run);

@@ -1,5 +1,7 @@
 #include "tests/process/soak/writer.hpp"
 
+#include "examples/kv/messages.hpp"
+
 namespace soak {
 
 using namespace std::chrono_literals;
@@ -42,11 +44,12 @@ public:
     grows_ = folder.bytes() < goal_;
     is_large_ = wants_large_;
     std::map<std::string, std::string> values;
-    for (files_ = 0, bytes_ = 0; files_ < files_max && bytes_ < bytes_per_second_ / 5; ++files_) {
+    auto wanted = is_large_ ? 2 * large_bytes : std::min(bytes_per_second_ / 5, large_bytes);
+    for (files_ = 0, bytes_ = 0; files_ < files_max && bytes_ < wanted; ++files_) {
       auto value = source_.next();
-      while (is_large_ && values.empty() && value.size() < large_bytes)
+      while (is_large_ && value.size() < large_bytes)
         value += source_.next();
-      if (is_large_ && values.empty())
+      if (is_large_)
         value.resize(large_bytes);
       bytes_ += value.size();
       auto number = grows_ ? added_ + files_ : (replaced_ + files_) % std::max<std::uint64_t>(added_, 1);
@@ -69,7 +72,7 @@ public:
 
 private:
   static constexpr std::uint64_t files_max = 32;
-  static constexpr std::uint64_t large_bytes = 1280 * kibibyte;
+  static constexpr std::uint64_t large_bytes = 640 * kibibyte;
 
   [[nodiscard]] milliseconds time_for(std::uint64_t bytes) const {
     return milliseconds{bytes * 1000 / bytes_per_second_};
@@ -99,12 +102,12 @@ std::unique_ptr<habit> growing_files(const plan& run, std::atomic<bool>& wants_l
 
 namespace {
 
-using write_result = kommander::result<kv::outcome>;
+using write_result = kommander::result<kv::committed>;
 
 write_result write_and_close(caf::actor_system& system, const kommander::client_config& reach,
                              const kv::transaction& work) {
   auto client = kommander::spawn_client(system, reach).value();
-  auto answer = kv::store{client}.commit(work);
+  auto answer = kv::store{system, client}.commit(work);
   caf::anon_send_exit(client, caf::exit_reason::user_shutdown);
   return answer;
 }
@@ -113,9 +116,9 @@ write_result write_and_close(caf::actor_system& system, const kommander::client_
 write_result repeat_and_vanish(caf::actor_system& system, const kommander::client_config& reach,
                                const kv::transaction& work, std::mt19937_64& random) {
   auto microseconds = std::chrono::system_clock::now().time_since_epoch() / 1us;
-  kommander::propose request{.type = kv::transaction_type,
-                             .payloads = kommander::encode(work),
-                             .key = kommander::request_key::of_hash(*work.key_hash()),
+  kommander::propose request{.type = kv::wire::entry_type,
+                             .payloads = kommander::encode(kv::wire::command{work}),
+                             .key = kv::wire::first_key(work),
                              .client = kommander::client_id{random()},
                              .sequence = static_cast<std::uint64_t>(microseconds)};
   write_result known = kommander::failure{kommander::status::errored, "no node accepts a connection"};
@@ -123,7 +126,7 @@ write_result repeat_and_vanish(caf::actor_system& system, const kommander::clien
   for (auto node : {first, (first + 1) % reach.nodes.size()})
     if (auto handle = kommander::connect(system, reach.nodes[node].address, reach.connect_timeout)) {
       if (auto answer = kommander::call(*handle, request, 12s))
-        known = kv::outcome{true, {}};
+        known = kv::committed{};
       else if (!known && kommander::outcome(known.error().code) == proposal_outcome::not_applied)
         known = answer.error();
     }
@@ -138,6 +141,42 @@ writer::sender short_lived_clients(caf::actor_system& system, const kommander::c
   };
 }
 
+// -- watch ------------------------------------------------------------------------------------------------------------
+
+void folder_watch::begin() {
+  auto listener = [to = inbox_](kommander::result<kv::news> next, const std::function<void()>& more) {
+    std::unique_lock guard{to->mutex};
+    to->changed.notify_all();
+    if (!next) {
+      to->ended = next.error();
+      return;
+    }
+    to->position = next->position;
+    for (auto& each : next->events)
+      to->latest = to->items.emplace_back(std::move(each.now)).changed;
+    guard.unlock();
+    more();
+  };
+  running_ = store_.watch({prefix_, false, inbox_->position}, listener);
+}
+
+kommander::result<std::vector<kv::item>> folder_watch::changes_up_to(kv::revision wanted, const std::stop_token& stop) {
+  if (!running_)
+    begin();
+  std::unique_lock guard{inbox_->mutex};
+  auto has_all = [&] { return !inbox_->position.empty() && inbox_->latest >= wanted; };
+  inbox_->changed.wait_for(guard, stop, 10s, [&] { return has_all() || inbox_->ended; });
+  if (auto why = std::exchange(inbox_->ended, std::nullopt)) {
+    guard.unlock();
+    running_.reset();
+    return *why;
+  }
+  if (!has_all())
+    return kommander::failure{kommander::status::proposal_timeout,
+                              "the watch has not reported revision " + to_string(wanted)};
+  return std::exchange(inbox_->items, {});
+}
+
 // -- writer -----------------------------------------------------------------------------------------------------------
 
 writer::writer(std::string prefix, kommander::partition_id partition, std::unique_ptr<habit> how, kv::store reader,
@@ -145,6 +184,7 @@ writer::writer(std::string prefix, kommander::partition_id partition, std::uniqu
   : partition_{partition},
     habit_{std::move(how)},
     reader_{std::move(reader)},
+    watch_{reader_, prefix},
     send_{std::move(send)},
     account_{std::move(prefix)},
     thread_{[this](const std::stop_token& stop) { run(stop); }} {}
@@ -167,11 +207,11 @@ void writer::compare(kv::revision begun, const imprints& found) const {
 void writer::run(const std::stop_token& stop) {
   try {
     // The next write waits for the changes, so the account also knows the order of the acknowledged writes.
-    for (auto is_checked = true; !stop.stop_requested();) {
+    for (auto is_checked = false; !stop.stop_requested();) {
       auto begun = steady_clock::now();
       auto writes = is_writing_.load();
       auto pause = writes && is_checked ? write() : 200ms;
-      is_checked = read_changes();
+      is_checked = read_changes(stop);
       std::unique_lock guard{mutex_};
       tally_.rests = !writes && is_checked;
       stopped_.wait_until(guard, stop, begun + pause, [] { return false; });
@@ -202,20 +242,21 @@ milliseconds writer::write() {
   return habit_->answered(fate);
 }
 
-bool writer::read_changes() {
-  for (;;) {
-    auto news = reader_.changes(prefix(), account_.latest());
-    std::lock_guard guard{mutex_};
-    if (!news && news.error().code == kommander::status::snapshot_required)
-      throw std::runtime_error{news.error().message};
-    if (!news) {
-      tally_.last_error = "reading: " + news.error().message;
-      return false;
-    }
-    account_.take(news->items);
-    if (!account_.misses_a_write())
-      return true;
+/// Each write changes the key with its number, so the revision of that key tells how far the watch must come.
+bool writer::read_changes(const std::stop_token& stop) {
+  auto last = reader_.get(account_.number_key());
+  auto is_known = last || kv::refusal_of(last.error()) == kv::refusal::missing;
+  auto news = is_known ? watch_.changes_up_to(last ? last->changed : kv::revision{}, stop) : last.error();
+  std::lock_guard guard{mutex_};
+  if (!news && news.error().code == kommander::status::snapshot_required)
+    throw std::runtime_error{news.error().message};
+  if (!news) {
+    tally_.last_error = "reading: " + news.error().message;
+    return false;
   }
+  account_.take(*news);
+  account_.take({});
+  return true;
 }
 
 } // namespace soak

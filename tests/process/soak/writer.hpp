@@ -1,7 +1,7 @@
-/// Clients of the store. Each has a thread and a folder, and checks each of its writes against the changes of the folder.
+/// Clients of the store. Each has a thread and a folder, and checks each of its writes against a watch of the folder.
 #pragma once
 
-#include "examples/kv/store.hpp"
+#include "examples/kv/kv.hpp"
 #include "tests/process/soak/account.hpp"
 #include "tests/process/soak/values.hpp"
 
@@ -29,7 +29,7 @@ public:
 std::unique_ptr<habit> small_values(std::chrono::milliseconds pause);
 
 /// Adds files during the first half of the run, up to 640 MiB, and then replaces the oldest ones. If `wants_large` is set,
-/// the next write has a value of 1.25 MiB. The flag ends when a node has accepted it.
+/// the next write has two values with 1.25 MiB in all. The flag ends when a node has accepted it.
 std::unique_ptr<habit> growing_files(const plan& run, std::atomic<bool>& wants_large);
 
 /// Figures of a writer.
@@ -45,11 +45,38 @@ struct tally {
   std::string last_error;         ///< Error of the last request. Empty: it has succeeded.
 };
 
+/// Collects the changes of a folder for one thread.
+class folder_watch {
+public:
+  folder_watch(kv::store store, std::string prefix) : store_{std::move(store)}, prefix_{std::move(prefix)} {}
+
+  /// Returns the changes since the last call, once they include revision `wanted`. After an error, the next call
+  /// continues without a gap. The watch begins with the first success.
+  kommander::result<std::vector<kv::item>> changes_up_to(kv::revision wanted, const std::stop_token& stop);
+
+private:
+  struct inbox {
+    std::mutex mutex;
+    std::condition_variable_any changed;
+    std::vector<kv::item> items;
+    kv::revision latest;
+    std::string position; ///< Empty before the first news.
+    std::optional<kommander::failure> ended;
+  };
+
+  void begin();
+
+  kv::store store_;
+  std::string prefix_;
+  std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();
+  kv::watch_handle running_;
+};
+
 class writer {
 public:
-  using sender = std::function<kommander::result<kv::outcome>(const kv::transaction&)>;
+  using sender = std::function<kommander::result<kv::committed>(const kv::transaction&)>;
 
-  /// `reader` reads the changes, and `send` carries out the writes.
+  /// `reader` watches the changes, and `send` carries out the writes.
   writer(std::string prefix, kommander::partition_id partition, std::unique_ptr<habit> how, kv::store reader,
          sender send);
 
@@ -80,11 +107,12 @@ public:
 private:
   void run(const std::stop_token& stop);
   std::chrono::milliseconds write();
-  bool read_changes(); ///< Returns false if the store does not answer.
+  bool read_changes(const std::stop_token& stop); ///< Returns false if the store does not answer.
 
   kommander::partition_id partition_;
   std::unique_ptr<habit> habit_;
   kv::store reader_;
+  folder_watch watch_;
   sender send_;
   std::atomic<bool> is_writing_{true};
   mutable std::mutex mutex_; ///< Protects the fields below. Only the thread changes them.

@@ -75,7 +75,7 @@ const std::string three = "n1@127.0.0.1:4001,n2@127.0.0.1:4002,7@[::1]:4003";
 } // namespace
 
 CAF_TEST(a member finds its own address among the members) {
-  auto x = accepted({"--initial-cluster", three, "--raft-nodename", "n2", "--wal-path", "somewhere"});
+  auto x = accepted({"--initial-cluster", three, "--raft-nodename", "n2", "--data-dir", "somewhere"});
   CAF_CHECK_EQUAL(x.raft.port, 4002u);
   CAF_CHECK_EQUAL(x.wal_adapter, "auto");
   CAF_REQUIRE_EQUAL(x.members.size(), 3u);
@@ -84,30 +84,29 @@ CAF_TEST(a member finds its own address among the members) {
 }
 
 CAF_TEST(a member can be named by its number) {
-  auto x = accepted({"--initial-cluster", three, "--raft-nodeid", "7", "--wal-adapter", "memory"});
+  auto x = accepted({"--initial-cluster", three, "--raft-nodeid", "7"});
   CAF_CHECK_EQUAL(x.raft.node_name, "node-7");
   CAF_CHECK_EQUAL(x.raft.host, "::1");
   CAF_CHECK_EQUAL(x.raft.port, 4003u);
-  CAF_CHECK_EQUAL(x.wal_adapter, "memory");
 }
 
 CAF_TEST(the log may be in SQLite) {
   auto x =
-    accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--wal-adapter", "sqlite", "--wal-path", "x"});
+    accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--wal-adapter", "sqlite", "--data-dir", "x"});
   CAF_CHECK_EQUAL(x.wal_adapter, "sqlite");
-  CAF_CHECK_EQUAL(x.wal_path, "x");
+  CAF_CHECK_EQUAL(x.raft.data_dir, "x");
 }
 
 CAF_TEST(an explicit address has priority over the one among the members) {
-  auto x = accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--raft-host", "127.0.0.2", "--raft-port",
-                     "5000", "--wal-adapter", "memory"});
+  auto x =
+    accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--raft-host", "127.0.0.2", "--raft-port", "5000"});
   CAF_CHECK_EQUAL(x.raft.host, "127.0.0.2");
   CAF_CHECK_EQUAL(x.raft.port, 5000u);
 }
 
 CAF_TEST(timing is given in milliseconds) {
-  auto x = accepted({"--wal-adapter", "memory", "--heartbeat-interval", "100", "--check-leader-interval", "50",
-                     "--start-election-timeout", "400", "--end-election-timeout", "800"});
+  auto x = accepted({"--heartbeat-interval", "100", "--check-leader-interval", "50", "--start-election-timeout", "400",
+                     "--end-election-timeout", "800"});
   CAF_CHECK(x.raft.heartbeat_interval == std::chrono::milliseconds{100});
   CAF_CHECK(x.raft.check_leader_interval == std::chrono::milliseconds{50});
   CAF_CHECK(x.raft.start_election_timeout == std::chrono::milliseconds{400});
@@ -117,8 +116,7 @@ CAF_TEST(timing is given in milliseconds) {
 CAF_TEST(an invalid member is refused by name) {
   for (const auto* bad : {"n1", "n1@127.0.0.1", "@127.0.0.1:1", "n1@:1", "n1@127.0.0.1:0", "n1@127.0.0.1:65536",
                           "n1@127.0.0.1:80x", "n1@127.0.0.1:"})
-    refused({"--initial-cluster", bad, "--raft-nodename", "n1", "--wal-adapter", "memory"},
-            {"--initial-cluster", bad, "name@host:port"});
+    refused({"--initial-cluster", bad, "--raft-nodename", "n1"}, {"--initial-cluster", bad, "name@host:port"});
   refused({"--initial-cluster", "n1@127.0.0.1:1,n1@127.0.0.1:2", "--raft-nodename", "n1"}, {"n1", "twice"});
   refused({"--initial-cluster", three, "--raft-nodename", "n9"}, {"n9", "--raft-nodename"});
   refused({"--initial-cluster", ",", "--raft-nodename", "n1"}, {"--initial-cluster", "no member"});
@@ -128,44 +126,43 @@ CAF_TEST(an invalid member is refused by name) {
 }
 
 CAF_TEST(blanks around a member are ignored) {
-  auto x = accepted(
-    {"--initial-cluster", "n1@127.0.0.1:4001, n2@127.0.0.1:4002 ", "--raft-nodename", "n2", "--wal-adapter", "memory"});
+  auto x = accepted({"--initial-cluster", "n1@127.0.0.1:4001, n2@127.0.0.1:4002 ", "--raft-nodename", "n2"});
   CAF_REQUIRE_EQUAL(x.members.size(), 2u);
   CAF_CHECK(x.members[1] == (node_info{derive_node_id("n2"), {"127.0.0.1", 4002}}));
 }
 
 CAF_TEST(an option with an empty value is refused and not ignored) {
   for (const std::string option : {"--join", "--initial-cluster", "--raft-nodename", "--discovery-key-file"}) {
-    refused({"--wal-adapter", "memory", "--raft-port", "1", option, ""}, {option, "empty"});
-    refused({"--wal-adapter", "memory", option + "=", "--raft-port", "1"}, {option, "empty"});
+    refused({"--raft-port", "1", option, ""}, {option, "empty"});
+    refused({option + "=", "--raft-port", "1"}, {option, "empty"});
   }
   refused({"--join", ""}, {"name@host:port"});
 }
 
 CAF_TEST(an option without a value does not take the next option as its value) {
-  refused({"--wal-adapter", "memory", "--zone", "--client-rights=propose-and-read"}, {"--zone", "empty"});
-  refused({"--wal-path", "-h"}, {"--wal-path", "empty"});
-  refused({"--wal-adapter", "memory", "--allow-unauthenticated-cluster={}"}, {"--allow-unauthenticated", "empty"});
-  CAF_CHECK_EQUAL(accepted({"--wal-adapter", "memory", "--enable-pre-vote", "--zone=--a_b"}).raft.zone, "--a_b");
+  refused({"--zone", "--client-rights=propose-and-read"}, {"--zone", "empty"});
+  refused({"--data-dir", "-h"}, {"--data-dir", "empty"});
+  refused({"--allow-unauthenticated-cluster={}"}, {"--allow-unauthenticated", "empty"});
+  CAF_CHECK_EQUAL(accepted({"--enable-pre-vote", "--zone=--a_b"}).raft.zone, "--a_b");
 }
 
 CAF_TEST(names on the command line may have underscores) {
-  auto x = accepted({"--wal_adapter", "memory", "--cluster_id=a_b", "--zone", "c_d"});
+  auto x = accepted({"--wal_adapter", "sqlite", "--cluster_id=a_b", "--zone", "c_d"});
   CAF_CHECK_EQUAL(x.raft.cluster_id, "a_b");
   CAF_CHECK_EQUAL(x.raft.zone, "c_d");
 }
 
 CAF_TEST(secrets and certificates without a mode that uses them are refused) {
   for (const auto* option : {"--client-secret-file", "--accepted-client-secret-file", "--node-accepted-secret-file"})
-    refused({"--wal-adapter", "memory", option, "f"}, {"security.mode is disabled", "shared_secret"});
+    refused({option, "f"}, {"security.mode is disabled", "shared_secret"});
   for (const auto* option : {"--authorities", "--pinned-certificate"})
-    refused({"--wal-adapter", "memory", option, "f"}, {"security.mode is disabled", "mutual_tls"});
-  refused({"--wal-adapter", "memory", "--certificate", "c", "--private-key", "k"}, {"no connection would use"});
-  accepted({"--wal-adapter", "memory", "--certificate", "c", "--private-key", "k", "--require-tls", "true"});
+    refused({option, "f"}, {"security.mode is disabled", "mutual_tls"});
+  refused({"--certificate", "c", "--private-key", "k"}, {"no connection would use"});
+  accepted({"--certificate", "c", "--private-key", "k", "--require-tls", "true"});
 }
 
 CAF_TEST(the command line selects the discovery) {
-  const std::vector<std::string> base{"--wal-adapter", "memory"};
+  const std::vector<std::string> base{};
   auto plus = [&](std::vector<std::string> more) {
     more.insert(more.begin(), base.begin(), base.end());
     return more;
@@ -197,92 +194,108 @@ CAF_TEST(the command line selects the discovery) {
 }
 
 CAF_TEST(the command line sets the grace of a dead member) {
-  CAF_CHECK(accepted({"--wal-adapter", "memory"}).raft.dead_member_eviction_grace
-            == raft_config{}.dead_member_eviction_grace);
-  auto x = accepted({"--wal-adapter", "memory", "--dead-member-eviction-grace", "5000"});
+  CAF_CHECK(accepted({}).raft.dead_member_eviction_grace == raft_config{}.dead_member_eviction_grace);
+  auto x = accepted({"--dead-member-eviction-grace", "5000"});
   CAF_CHECK(x.raft.dead_member_eviction_grace == std::chrono::milliseconds{5000});
 }
 
-CAF_TEST(the command line selects the state machine) {
-  CAF_CHECK(accepted({"--wal-adapter", "memory"}).kv_path.empty());
-  CAF_CHECK_EQUAL(accepted({"--wal-adapter", "memory", "--kv-path", "store"}).kv_path, "store");
-  refused({"--wal-adapter", "memory", "--kv-path", "store", "--digest-file", "x"}, {"--kv-path", "--digest-file"});
-  refused({"--wal-path", "data", "--kv-path", "./data/"}, {"--kv-path", "--wal-path", "same folder"});
+CAF_TEST(a server without options is a single node with the store for this machine) {
+  auto x = accepted({});
+  CAF_CHECK_EQUAL(x.machine, "kv");
+  CAF_CHECK_EQUAL(x.raft.data_dir, "kommander-data");
+  CAF_CHECK_EQUAL(x.raft.host, "127.0.0.1");
+  CAF_CHECK_EQUAL(x.raft.split_bytes, std::uint64_t{256} << 20);
+  CAF_CHECK_EQUAL(x.raft.history_bytes_max, std::uint64_t{64} << 20);
+  for (const auto& alone : {x, accepted({"--data-dir", "d", "--raft-nodename", "n1"})})
+    CAF_CHECK(alone.raft.client_port == 7101 && alone.raft.http_port == 7201);
+  CAF_CHECK_EQUAL(accepted({"--client-port", "9000"}).raft.http_port, 0u);
+  auto member = accepted({"--initial-cluster", three, "--raft-nodename", "n1"});
+  CAF_CHECK(member.raft.client_port == 0 && member.raft.http_port == 0);
+}
+
+CAF_TEST(each state machine refuses the options of the other) {
+  auto store = accepted({"--split-bytes", "0", "--store-memory-bytes", "16777216"});
+  CAF_CHECK(store.raft.split_bytes == 0 && store.store_memory_bytes == std::size_t{16} << 20);
+  auto ledger = accepted({"--machine", "ledger", "--apply-log", "a", "--digest-file", "d", "--wal-adapter", "memory"});
+  CAF_CHECK(ledger.raft.split_bytes == 0 && ledger.raft.history_bytes_max == 0);
+  CAF_CHECK(ledger.raft.node_queue_bytes_max == raft_config{}.node_queue_bytes_max);
+  refused({"--apply-log", "x"}, {"--apply-log", "--machine ledger"});
+  refused({"--digest-file", "x"}, {"--digest-file", "--machine ledger"});
+  refused({"--wal-adapter", "memory"}, {"--wal-adapter memory", "--machine ledger"});
+  refused({"--machine", "ledger", "--split-bytes", "268435456"}, {"--split-bytes", "key-value store"});
+  refused({"--machine", "ledger", "--store-memory-bytes", "16777216"}, {"--store-memory-bytes", "key-value store"});
+  refused({"--store-memory-bytes", "256"}, {"--store-memory-bytes", "8388608"});
+  refused({"--machine", "bank"}, {"--machine", "bank", "kv", "ledger"});
 }
 
 CAF_TEST(members have host names) {
-  auto x = accepted(
-    {"--initial-cluster", "n1@n1.example:4001,n2@n2.example:4002", "--raft-nodename", "n2", "--wal-adapter", "memory"});
+  auto x = accepted({"--initial-cluster", "n1@n1.example:4001,n2@n2.example:4002", "--raft-nodename", "n2"});
   CAF_CHECK_EQUAL(x.raft.host, "n2.example");
   CAF_CHECK(x.members[0] == (node_info{derive_node_id("n1"), {"n1.example", 4001}}));
 }
 
 CAF_TEST(an address that others can reach needs a second option) {
-  refused({"--raft-host", "0.0.0.0", "--wal-adapter", "memory"}, {"0.0.0.0", "--allow-unauthenticated-cluster"});
-  refused({"--initial-cluster", "n1@10.0.0.1:4001", "--raft-nodename", "n1", "--wal-adapter", "memory"},
+  refused({"--raft-host", "0.0.0.0"}, {"0.0.0.0", "--allow-unauthenticated-cluster"});
+  refused({"--initial-cluster", "n1@10.0.0.1:4001", "--raft-nodename", "n1"},
           {"10.0.0.1", "--allow-unauthenticated-cluster"});
-  auto x = accepted({"--raft-host", "0.0.0.0", "--wal-adapter", "memory", "--allow-unauthenticated-cluster"});
+  auto x = accepted({"--raft-host", "0.0.0.0", "--allow-unauthenticated-cluster"});
   CAF_CHECK_EQUAL(x.raft.host, "0.0.0.0");
 }
 
 CAF_TEST(the command line selects the authentication of nodes) {
   const std::string secret(32, 's');
-  auto x = accepted({"--wal-adapter", "memory", "--node-auth-mode", "shared-secret", "--node-shared-secret", secret,
-                     "--client-rights", "propose-and-read"});
+  auto x = accepted(
+    {"--node-auth-mode", "shared-secret", "--node-shared-secret", secret, "--client-rights", "propose-and-read"});
   CAF_CHECK(x.raft.security.mode == kommander::auth_mode::shared_secret);
   CAF_CHECK_EQUAL(x.raft.security.shared_secret, secret);
   CAF_CHECK(x.raft.security.clients == kommander::client_rights::propose_and_read);
-  auto underlined = accepted({"--wal-adapter", "memory", "--node-auth-mode", "shared_secret", "--node-shared-secret",
-                              secret, "--client-rights", "propose_and_read"});
+  auto underlined = accepted(
+    {"--node-auth-mode", "shared_secret", "--node-shared-secret", secret, "--client-rights", "propose_and_read"});
   CAF_CHECK(underlined.raft.security.mode == kommander::auth_mode::shared_secret);
   CAF_CHECK(underlined.raft.security.clients == kommander::client_rights::propose_and_read);
-  auto y = accepted({"--wal-adapter", "memory", "--node-auth-mode", "shared-secret"});
+  auto y = accepted({"--node-auth-mode", "shared-secret"});
   CAF_CHECK_EQUAL(y.raft.security.shared_secret_variable, "KOMMANDER_NODE_SHARED_SECRET");
-  auto z = accepted({"--wal-adapter", "memory", "--node-auth-mode", "shared-secret", "--node-shared-secret-file", "f",
-                     "--raft-host", "10.0.0.1", "--require-tls", "false", "--client-secret-file", "c",
-                     "--accepted-client-secret-file", "d"});
+  auto z = accepted({"--node-auth-mode", "shared-secret", "--node-shared-secret-file", "f", "--raft-host", "10.0.0.1",
+                     "--require-tls", "false", "--client-secret-file", "c", "--accepted-client-secret-file", "d"});
   CAF_CHECK_EQUAL(z.raft.security.shared_secret_file, "f");
   CAF_CHECK_EQUAL(z.raft.security.client_secret_file, "c");
   CAF_CHECK_EQUAL(z.raft.security.accepted_client_secret_file, "d");
   CAF_CHECK(z.raft.security.require_tls == false);
-  refused({"--wal-adapter", "memory", "--node-auth-mode", "secret"}, {"--node-auth-mode", "shared-secret"});
-  refused({"--wal-adapter", "memory", "--node-auth-mode", "shared-secret", "--node-shared-secret", " "},
-          {"shared_secret", "blank"});
-  refused({"--wal-adapter", "memory", "--node-auth-mode", "mutual-tls"}, {"certificate_file"});
+  refused({"--node-auth-mode", "secret"}, {"--node-auth-mode", "shared-secret"});
+  refused({"--node-auth-mode", "shared-secret", "--node-shared-secret", " "}, {"shared_secret", "blank"});
+  refused({"--node-auth-mode", "mutual-tls"}, {"certificate_file"});
 }
 
 CAF_TEST(the log may be in segment files) {
   auto x =
-    accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--wal-adapter", "segment", "--wal-path", "x"});
+    accepted({"--initial-cluster", three, "--raft-nodename", "n1", "--wal-adapter", "segment", "--data-dir", "x"});
   CAF_CHECK_EQUAL(x.wal_adapter, "segment");
 }
 
-CAF_TEST(a log on disk needs a folder) {
-  refused({}, {"--wal-path", "folder"});
-  refused({"--wal-adapter", "sqlite"}, {"--wal-path"});
-  refused({"--wal-adapter", "tape", "--wal-path", "x"}, {"--wal-adapter", "tape", "rocksdb", "sqlite"});
+CAF_TEST(an empty directory and an unknown adapter are refused) {
+  refused({"--data-dir="}, {"--data-dir", "empty"});
+  refused({"--wal-adapter", "tape", "--data-dir", "x"}, {"--wal-adapter", "tape", "rocksdb", "sqlite"});
 }
 
 CAF_TEST(bad settings and unknown options are refused) {
-  refused({"--wal-adapter", "memory", "--heartbeat-interval", "2000"}, {"heartbeat_interval", "2 s"});
-  refused({"--wal-adapter", "memory", "--disk-stall-timeout", "30s"}, {"--disk-stall-timeout", "30s", "milliseconds"});
-  refused({"--wal-adapter", "memory", "--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
-  refused({"--wal-adapter", "memory", "--initial-cluster-partitions", "0"},
-          {"--initial-cluster-partitions", "0", "1 to 65536"});
-  refused({"--wal-adapter", "memory", "--initial-cluster-partitions", "-1"}, {"--initial-cluster-partitions", "-1"});
-  refused({"--wal-adapter", "memory", "--replication-factor", "65"}, {"--replication-factor", "65", "0 to 64"});
-  refused({"--wal-adapter", "memory", "--zone", std::string(65, 'z')}, {"zone", "0 to 64 bytes"});
-  refused({"--wal-adapter", "memory", "--end-election-timeout", "0"}, {"--end-election-timeout"});
-  refused({"--wal-adapter", "memory", "--log-level", "loud"}, {"log_level", "loud"});
+  refused({"--heartbeat-interval", "2000"}, {"heartbeat_interval", "2 s"});
+  refused({"--disk-stall-timeout", "30s"}, {"--disk-stall-timeout", "30s", "milliseconds"});
+  refused({"--raft-port", "70000"}, {"--raft-port", "70000", "65535"});
+  refused({"--initial-cluster-partitions", "0"}, {"--initial-cluster-partitions", "0", "1 to 65536"});
+  refused({"--initial-cluster-partitions", "-1"}, {"--initial-cluster-partitions", "-1"});
+  refused({"--replication-factor", "65"}, {"--replication-factor", "65", "0 to 64"});
+  refused({"--zone", std::string(65, 'z')}, {"zone", "0 to 64 bytes"});
+  refused({"--end-election-timeout", "0"}, {"--end-election-timeout"});
+  refused({"--log-level", "loud"}, {"log_level", "loud"});
   refused({"--no-such-option"}, {"--no-such-option", "--help"});
 }
 
 CAF_TEST(a switch is true or false and nothing else) {
-  CAF_CHECK(!accepted({"--wal-adapter", "memory", "--enable-pre-vote=false"}).raft.enable_pre_vote);
+  CAF_CHECK(!accepted({"--enable-pre-vote=false"}).raft.enable_pre_vote);
   for (const std::string name : {"enable-pre-vote", "allow-unauthenticated-cluster", "require-tls"})
     for (const std::string value : {"2", "-1", "flase"}) {
-      refused({"--wal-adapter", "memory", "--" + name + "=" + value}, {name, value, "true,false"});
-      options_file file{"wal-adapter = memory\n" + name + " = " + value + "\n"};
+      refused({"--" + name + "=" + value}, {name, value, "true,false"});
+      options_file file{"wal-adapter = sqlite\n" + name + " = " + value + "\n"};
       refused({"--config", file.path()}, {name, value, "true,false"});
     }
 }
@@ -312,7 +325,7 @@ CAF_TEST(the configuration file of the package has all options) {
   else if (text != content_of(path))
     CAF_ERROR("examples/server/server.conf differs from the options; KOMMANDER_UPDATE=1 sh tests/run.sh server_options "
               "writes it");
-  CAF_CHECK_EQUAL(accepted({"--config", path}).wal_path, "/var/lib/kommander/log");
+  CAF_CHECK_EQUAL(accepted({"--config", path}).raft.data_dir, "/var/lib/kommander");
 }
 
 CAF_TEST(each default in the configuration file is accepted) {
@@ -323,15 +336,15 @@ CAF_TEST(each default in the configuration file is accepted) {
       all += line.substr(1) + "\n";
   CAF_CHECK_NOT_EQUAL(all.find("\nenable-pre-vote = true\n"), std::string::npos);
   options_file file{all};
-  auto x = accepted({"--config", file.path(), "--wal-adapter", "memory"});
+  auto x = accepted({"--config", file.path()});
   for (const auto& setting : all_settings())
     if (setting.name != "security.shared_secret_variable")
-      CAF_CHECK_EQUAL(setting.value(x.raft), setting.value(accepted({"--wal-adapter", "memory"}).raft));
+      CAF_CHECK_EQUAL(setting.value(x.raft), setting.value(accepted({"--client-port=0"}).raft));
 }
 
 CAF_TEST(the configuration file has members without quotes and each setting) {
   options_file file{"initial-cluster = " + three
-                    + "\nraft-nodename = n2\nwal-adapter = memory\nwal-writers = 3\n"
+                    + "\nraft-nodename = n2\nwal-adapter = sqlite\nwal-writers = 3\n"
                       "enable-pre-vote = false\n"};
   auto x = accepted({"--config", file.path()});
   CAF_CHECK_EQUAL(x.members.size(), 3u);
@@ -341,28 +354,28 @@ CAF_TEST(the configuration file has members without quotes and each setting) {
 }
 
 CAF_TEST(names in the configuration file may have underscores) {
-  options_file file{"wal_adapter = memory\nwal_writers = 3\n"};
+  options_file file{"wal_adapter = sqlite\nwal_writers = 3\n"};
   CAF_CHECK_EQUAL(accepted({"--config", file.path()}).raft.wal_writers, 3u);
 }
 
 CAF_TEST(unknown names and empty values in the configuration file are refused) {
-  options_file misspelt{"wal-adapter = memory\nraft-nodenam = n1\n"};
+  options_file misspelt{"wal-adapter = sqlite\nraft-nodenam = n1\n"};
   refused({"--config", misspelt.path()}, {"raft-nodenam"});
-  options_file too_short{"wal-adapter = memory\n#\n \nxy\n"};
+  options_file too_short{"wal-adapter = sqlite\n#\n \nxy\n"};
   refused({"--config", too_short.path()}, {"\"xy\""});
-  options_file empty{"wal-adapter = memory\nraft-port = 1\njoin =\n"};
+  options_file empty{"wal-adapter = sqlite\nraft-port = 1\njoin =\n"};
   refused({"--config", empty.path()}, {"line 3: join", "empty"});
-  options_file bare{"wal-adapter = memory\nenable-pre-vote\nkv-path\n"};
-  refused({"--config", bare.path()}, {"line 3: kv-path", "has no value"});
+  options_file bare{"wal-adapter = sqlite\nenable-pre-vote\ndata-dir\n"};
+  refused({"--config", bare.path()}, {"line 3: data-dir", "has no value"});
 }
 
 CAF_TEST(a setting that the configuration file has twice is refused) {
   for (const std::string between : {"wal-writers = 2\n", "# a comment\n", ""}) {
-    options_file mode{"wal-adapter = memory\nnode-auth-mode = disabled\n" + between + "node_auth_mode = mutual-tls\n"};
+    options_file mode{"wal-adapter = sqlite\nnode-auth-mode = disabled\n" + between + "node_auth_mode = mutual-tls\n"};
     refused({"--config", mode.path()}, {"node-auth-mode is also set in line 2"});
-    options_file port{"wal-adapter = memory\nclient-port = 7101\n" + between + "client-port = 7102\n"};
+    options_file port{"wal-adapter = sqlite\nclient-port = 7101\n" + between + "client-port = 7102\n"};
     refused({"--config", port.path()}, {"client-port"});
-    options_file flag{"wal-adapter = memory\nenable-pre-vote = true\n" + between + "enable-pre-vote = false\n"};
+    options_file flag{"wal-adapter = sqlite\nenable-pre-vote = true\n" + between + "enable-pre-vote = false\n"};
     refused({"--config", flag.path()}, {"enable-pre-vote"});
   }
 }
@@ -371,24 +384,23 @@ CAF_TEST(a value of the configuration file is read as it is written or refused) 
   for (const std::string line :
        {"allow-unauthenticated-cluster =", "allow-unauthenticated-cluster = \"\"", "allow-unauthenticated-cluster = {}",
         "zone = [a]1", "zone = [rack", "cluster-id = a#b", "cluster-id = \"a #b\""}) {
-    options_file file{"wal-adapter = memory\n" + line + "\nclient-rights = propose-and-read\n"};
+    options_file file{"wal-adapter = sqlite\n" + line + "\nclient-rights = propose-and-read\n"};
     refused({"--config", file.path()}, {"line 2: " + line.substr(0, line.find(' '))});
   }
   options_file file{
-    "wal-adapter = memory # for a test\nzone = \"[a]1\"\nheartbeat-interval = 0100\nwal-writers = 010\n"};
+    "wal-adapter = sqlite # for a test\nzone = \"[a]1\"\nheartbeat-interval = 0100\nwal-writers = 010\n"};
   auto read = accepted({"--config", file.path()}).raft;
   CAF_CHECK_EQUAL(read.zone, "[a]1");
   CAF_CHECK_EQUAL(read.heartbeat_interval.count(), 100);
   CAF_CHECK_EQUAL(read.wal_writers, 10u);
   for (const std::string number : {"-1", "99999999999999999999999"})
-    refused({"--wal-adapter", "memory", "--snapshot-bytes-per-second=" + number},
-            {"--snapshot-bytes-per-second", number});
+    refused({"--snapshot-bytes-per-second=" + number}, {"--snapshot-bytes-per-second", number});
 }
 
 CAF_TEST(the errors for a configuration file of the library name the remedy) {
-  options_file section{"[kommander]\nwal-adapter = memory\n"};
+  options_file section{"[kommander]\nwal-adapter = sqlite\n"};
   refused({"--config", section.path()}, {"line 1", "\"kommander\"", "no sections"});
-  options_file name{"wal-adapter = memory\nauth_mode = mutual_tls\n"};
+  options_file name{"wal-adapter = sqlite\nauth_mode = mutual_tls\n"};
   refused({"--config", name.path()}, {"line 2: auth-mode", "write \"node-auth-mode\""});
 }
 

@@ -140,8 +140,9 @@ std::vector<std::string> server_words(const temporary_directory& dir, const std:
                                  "n1",
                                  "--client-port",
                                  client_port,
-                                 "--wal-path",
-                                 dir / "log",
+                                 "--machine=ledger",
+                                 "--data-dir",
+                                 dir / "data",
                                  "--apply-log",
                                  dir / "applied",
                                  "--heartbeat-interval",
@@ -197,13 +198,13 @@ CAF_TEST(kv splits and merges partitions under its clients and loses nothing) {
 }
 
 CAF_TEST(a server with an invalid value names it and ends with status 2) {
-  program server{{"kommander-server", "--wal-adapter", "memory", "--cluster-id", ""}};
+  program server{{"kommander-server", "--cluster-id", ""}};
   CAF_CHECK_NOT_EQUAL(server.rest().find("--cluster-id"), std::string::npos);
   CAF_CHECK_EQUAL(server.wait(), 2);
 }
 
 CAF_TEST(a server that cannot create its log names the path and ends with status 1) {
-  program server{{"kommander-server", "--wal-path", "/proc/no/such/place"}};
+  program server{{"kommander-server", "--data-dir", "/proc/no/such/place"}};
   CAF_CHECK_NOT_EQUAL(server.rest().find("/proc/no/such/place"), std::string::npos);
   CAF_CHECK_EQUAL(server.wait(), 1);
 }
@@ -211,9 +212,26 @@ CAF_TEST(a server that cannot create its log names the path and ends with status
 CAF_TEST(a server accepts lines from a client and stops cleanly after a signal) {
   temporary_directory dir;
   auto port = std::to_string(free_port());
-  program server{{"kommander-server", "--raft-nodename", "n1", "--client-port", port, "--wal-path", dir / "log",
-                  "--apply-log", dir / "applied", "--digest-file", dir / "digest", "--heartbeat-interval", "50",
-                  "--check-leader-interval", "25", "--start-election-timeout", "100", "--end-election-timeout", "200"}};
+  program server{{"kommander-server",
+                  "--raft-nodename",
+                  "n1",
+                  "--client-port",
+                  port,
+                  "--machine=ledger",
+                  "--data-dir",
+                  dir / "data",
+                  "--apply-log",
+                  dir / "applied",
+                  "--digest-file",
+                  dir / "digest",
+                  "--heartbeat-interval",
+                  "50",
+                  "--check-leader-interval",
+                  "25",
+                  "--start-election-timeout",
+                  "100",
+                  "--end-election-timeout",
+                  "200"}};
   server.read_until("n1 is up");
   std::ofstream{dir / "input"} << "one\ntwo\nthree\n";
   program client{{"replicate", "--nodes", "n1@127.0.0.1:" + port, "--acks", dir / "acks", dir / "input"}};

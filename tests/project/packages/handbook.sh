@@ -59,8 +59,7 @@ done
 on 1 "$(block look $handbook)"
 await '3 of 3 members up' 'kommanderctl status'
 await '^node-3 ' 'kommanderctl members'
-cluster 'kommanderctl propose 1 Said hello'
-await 'hello' 'kommanderctl log 1'
+await 'users/ann' 'kommanderctl log 1'
 
 step "a fourth node joins"
 boot 4
@@ -81,7 +80,8 @@ step "the fourth node leaves"
 cluster "$(block remove $handbook)"
 on 4 "$(block retire $handbook)"
 await '3 of 3 members up' 'kommanderctl status'
-cluster 'kommanderctl query 1 digest'
+await '^Ann' 'kommanderctl get users/ann'
+await 'the same state' 'kommanderctl check'
 
 step "alarms, dashboard and metrics"
 for node in 1 2 3; do # some metrics are only on leaders

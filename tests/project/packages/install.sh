@@ -10,16 +10,18 @@ not() { # "!" alone never ends a shell
 }
 kommander-server --version
 kommanderctl --version
-zgrep -q 'wal\\-path' /usr/share/man/man8/kommander-server.8.gz
+zgrep -q 'data\\-dir' /usr/share/man/man8/kommander-server.8.gz
 source /usr/share/bash-completion/completions/kommanderctl
 COMP_WORDS=(kommanderctl stat) COMP_CWORD=1
 _kommanderctl
 [ "${COMPREPLY[*]}" = status ]
-[ "$(stat -c %U:%a /var/lib/kommander)" = kommander:750 ]
+[ "$(stat -c %U:%a /var/lib/kommander)" = kommander:700 ]
 not systemctl is-active kommander-server # the operator decides how the node begins
 
 systemctl enable --now kommander-server
 kommanderctl status
+kommanderctl put users/ann Ann
+[ "$(kommanderctl get users/ann)" = Ann ]
 dpkg --purge kommander-server kommanderctl
 not getent passwd kommander
 END

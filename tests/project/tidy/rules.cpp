@@ -67,7 +67,7 @@ bool may_include(const std::string& from, const std::string& to) {
   };
   if (from == "tests" || to == from || to == "include")
     return true;
-  if (from == "include" || from == "examples" || from == "common")
+  if (from == "include" || from == "examples" || from == "common" || from == "store")
     return false;
   auto i = allowed.find(from);
   return to == "common" || to == "caf" || (i != allowed.end() && i->second.contains(to));
@@ -88,7 +88,7 @@ std::optional<std::string> resolve(const source_tree& tree, const std::string& i
 
 bool is_core(const std::string& path) {
   static const std::regex form{
-    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(commit_meter|append_batcher|stale_goal_filter|snapshot_stream)|peers/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/driver)|client/(?!\w+_actor)\w+|swim/(?!\w+_actor|heard_gossip|liveness_message)\w+)\.[ch]pp$)"};
+    R"(^actors/((?!common/).*/\w+_core\w*|(raft|replicated)/\w+|partition/(commit_meter|append_batcher|stale_goal_filter|snapshot_stream)|peers/(call_table|node_request)|coordinator/(members/eviction|placement/balance_planner|split_merge/(driver|growth_planner))|client/(?!\w+_actor)\w+|swim/(?!\w+_actor|heard_gossip|liveness_message)\w+)\.[ch]pp$)"};
   return std::regex_match(path, form);
 }
 

@@ -215,6 +215,18 @@ CAF_TEST(the log has each lasting finding once and its end) {
   CAF_CHECK(log.look({}, at(62s)).ended.empty());
 }
 
+CAF_TEST(the election of a partition that a split fills is no problem) {
+  healthy x;
+  for (std::uint64_t node : {1, 2, 3}) {
+    x.replica(node, 2).role = raft_role::follower;
+    x.replica(node, 2).leader = {};
+  }
+  get_diagnosis can_stop{{node_id{3}}};
+  CAF_CHECK(x.codes() == "no_leader" && !x.judged().is_ready() && !diagnose(x, can_stop).without.safe);
+  x.map.partitions[1].state = partition_state::receiving;
+  CAF_CHECK(x.codes().empty() && x.judged().is_ready() && diagnose(x, can_stop).without.safe);
+}
+
 CAF_TEST(the page of the findings has each code with its severity) {
   std::ostringstream page;
   page << std::ifstream{KOMMANDER_SOURCE_DIR "/include/reference/findings.md"}.rdbuf();

@@ -97,6 +97,7 @@ private:
   append_reply reply() {
     append_reply x;
     x.rejected = flag();
+    x.awaits_commit = flag();
     x.index = log_index{number()};
     if (x.rejected) {
       x.conflict = position();

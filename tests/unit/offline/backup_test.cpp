@@ -57,7 +57,7 @@ public:
     settings.node_name = name;
     settings.port = raft_port;
     settings.http_port = port;
-    settings.data_dir = folder + "/log";
+    settings.data_dir = folder;
     settings.join = others;
     settings.initial_partitions = 2;
     settings.compact_every_operations = 50;
@@ -454,7 +454,7 @@ CAF_TEST(a restored cluster keeps the version of each entry and refuses an older
       caf::actor_system system{config};
       auto settings = raft_config::quick();
       settings.node_name = "m1";
-      settings.data_dir = files / "new/log";
+      settings.data_dir = files / "new";
       auto older = spawn_raft(system, settings, spawn_keyed_state<journal>(system));
       CAF_CHECK(!older && older.error().message.find("the cluster uses version 2") != std::string::npos);
     }
@@ -583,7 +583,7 @@ CAF_TEST(no node starts with the log of an interrupted restore) {
   raft_parts parts;
   parts.wal = memory_wal(disk);
   parts.transport = middleman_transport();
-  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), machine_handle{});
+  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), spawn_keyed_state<journal>(system));
   CAF_REQUIRE(!started);
   CAF_CHECK(started.error().message.find("incomplete copy or restore") != std::string::npos);
 }

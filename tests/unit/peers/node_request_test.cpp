@@ -102,6 +102,7 @@ std::vector<node_reply> replies() {
     control_result{status::node_is_not_leader, {}, {}, "node 2 leads"},
     range_part{status::success, node_id{1}, {}, text("sessions"), text("first"), text("after k3"), false},
     last,
+    range_part{status::success, node_id{1}, {}, {}, text("rest"), text("3.1.9"), false, true, 2},
     range_part{status::partition_moved, {}, "the fence is gone", {}, {}, {}, false},
     a_report(),
     group_report{status::node_is_not_leader, node_id{2}, "node 2 leads", false, {}, {}, {}},

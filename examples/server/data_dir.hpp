@@ -1,0 +1,98 @@
+/// The data directory of a server, with the folders `log` and `store`. kommanderctl uses it for a stopped node.
+#pragma once
+
+#include <kommander/wal.hpp>
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <string>
+#include <utility>
+
+namespace server {
+
+/// Names of the server's state machines, for `--machine` and `machine_handle::name`.
+inline constexpr const char* store_machine = "kv";
+inline constexpr const char* ledger_machine = "ledger";
+
+/// Creates a folder for its owner only, unless it exists.
+inline kommander::result<kommander::done> make_private_folder(const std::string& folder) {
+  std::error_code error;
+  auto own = std::filesystem::absolute(folder, error);
+  if (!error)
+    std::filesystem::create_directories((own.has_filename() ? own : own.parent_path()).parent_path(), error);
+  if (!error && ::mkdir(folder.c_str(), S_IRWXU) != 0 && errno != EEXIST)
+    error.assign(errno, std::generic_category());
+  if (!error && !std::filesystem::is_directory(folder, error) && !error)
+    error = std::make_error_code(std::errc::not_a_directory);
+  if (error)
+    return kommander::failure{kommander::status::storage_failed,
+                              "the folder '" + folder + "' cannot be created: " + error.message()};
+  return kommander::done{};
+}
+
+class data_dir {
+public:
+  /// Checks the layout, and changes nothing. The directory need not exist.
+  static kommander::result<data_dir> at(const std::string& path) {
+    auto log = kommander::log_folder_of(path);
+    if (!log)
+      return log.error();
+    return data_dir{path, *std::move(log)};
+  }
+
+  data_dir(data_dir&& other) noexcept
+    : path_{std::move(other.path_)},
+      log_{std::move(other.log_)},
+      lock_{std::exchange(other.lock_, -1)} {}
+
+  ~data_dir() {
+    if (lock_ >= 0)
+      ::close(lock_);
+  }
+
+  [[nodiscard]] const std::string& log() const noexcept {
+    return log_;
+  }
+
+  [[nodiscard]] std::string store() const {
+    return (std::filesystem::path{path_} / "store").string();
+  }
+
+  /// Returns an error about this directory.
+  [[nodiscard]] kommander::failure unusable(const std::string& why) const {
+    return {kommander::status::storage_failed, "the data directory '" + path_ + "' cannot be used: " + why};
+  }
+
+  /// Keeps other processes out until the end of this object. A missing directory has no users.
+  kommander::result<kommander::done> lock() {
+    if (lock_ < 0)
+      lock_ = ::open(path_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (lock_ < 0 && errno != ENOENT)
+      return unusable(std::strerror(errno));
+    // A file system that cannot lock a directory still has the locks of the log and the store.
+    if (lock_ >= 0 && ::flock(lock_, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+      return unusable("it is locked by another process. Stop that one first, or give each node its own --data-dir");
+    return kommander::done{};
+  }
+
+  /// Creates the directory if it is missing, and locks it.
+  kommander::result<kommander::done> create() {
+    auto made = make_private_folder(path_);
+    return made ? lock() : made;
+  }
+
+private:
+  data_dir(std::string path, std::string log) : path_{std::move(path)}, log_{std::move(log)} {}
+
+  std::string path_;
+  std::string log_;
+  int lock_ = -1;
+};
+
+} // namespace server

@@ -1,0 +1,225 @@
+/// The key-value store of kommander-server, and its clients in other processes.
+#define CAF_SUITE process_store
+
+#include "kommander/kommander.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <httplib.h>
+#include <sys/resource.h>
+
+#include <csignal>
+#include <filesystem>
+#include <future>
+#include <mutex>
+
+#include "examples/kv/kv.hpp"
+#include "tests/process/harness/program.hpp"
+#include "tests/process/harness/test.hpp"
+#include "tests/support/linearizability/checker.hpp"
+#include "tests/support/skip.hpp"
+#include "tests/support/system_config.hpp"
+
+using namespace process_test;
+using namespace kommander;
+
+namespace {
+
+cluster_options store_servers(std::size_t nodes) {
+  return {.nodes = nodes, .partitions = 1, .serves_store = true};
+}
+
+/// Client of the store that knows one server at first.
+struct store_user {
+  store_user(const cluster& servers, std::size_t node)
+    : actor{spawn_client(system, {.nodes = {{.address = servers.client_address(node)}}}).value()} {}
+
+  ~store_user() {
+    caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+  }
+
+  /// Returns an absent key as an item without a revision.
+  [[nodiscard]] result<kv::item> find(const std::string& key) const {
+    auto found = store.get(key);
+    return !found && kv::refusal_of(found.error()) == kv::refusal::missing ? result<kv::item>{kv::item{key}} : found;
+  }
+
+  [[nodiscard]] result<kv::committed> swap(const kv::item& seen, std::string value) const {
+    return store.commit(kv::transaction{}.expect(seen.key, seen.changed).put(seen.key, std::move(value)));
+  }
+
+  test::middleman_config config;
+  caf::actor_system system{config};
+  client_actor actor;
+  kv::store store{system, actor};
+};
+
+/// Counter in one key, with the history of all threads.
+class shared_counter {
+public:
+  /// Reads the value, and swaps it for the next one. Returns true if the swap is applied.
+  bool count(const store_user& user) {
+    auto invoked = ++now_;
+    auto found = user.find("counter/x");
+    if (!found)
+      return false;
+    auto value = found->changed ? std::stoull(found->value) : 0;
+    note(linearizability::read(0, value, invoked, ++now_));
+    auto swap = linearizability::swap(0, value, value + 1, ++now_);
+    auto written = user.swap(*found, std::to_string(value + 1));
+    auto is_answered = written || written.error().code == status::refused;
+    if (is_answered) {
+      swap.swapped = written.ok();
+      swap.answered = ++now_;
+    }
+    if (is_answered || outcome(written.error().code) == proposal_outcome::unknown)
+      note(swap);
+    return written.ok();
+  }
+
+  linearizability::history history;
+
+private:
+  void note(const linearizability::operation& what) {
+    std::lock_guard guard{mutex_};
+    history.push_back(what);
+  }
+
+  std::atomic<linearizability::moment> now_{0};
+  std::mutex mutex_;
+};
+
+/// Returns the soft and the hard limit of a process's open files.
+std::pair<std::uint64_t, std::uint64_t> file_limits_of(const child& process) {
+  rlimit limit{};
+  CAF_REQUIRE_EQUAL(::prlimit(process.pid(), RLIMIT_NOFILE, nullptr, &limit), 0);
+  return {limit.rlim_cur, limit.rlim_max};
+}
+
+} // namespace
+
+CAF_TEST(a server without options serves the tool and HTTP and stops with open watches) {
+  namespace fs = std::filesystem;
+  if (skipped("the ports 7101 and 7201",
+              find_listening({{node_id{1}, {"127.0.0.1", 7101}}, {node_id{2}, {"127.0.0.1", 7201}}}, patience).empty()
+                ? ""
+                : "another process listens there"))
+    return;
+  cluster unused{store_servers(1)};
+  const auto& in = unused.scratch();
+  child server{{{"/bin/sh", "-c", R"(cd "$0" && umask 0 && ulimit -Sn 1024 && exec "$1")", in / "", unused.program(0)},
+                in / "output"}};
+  CAF_REQUIRE(eventually([&] { return read_file(in / "output").find(" is up ") != std::string::npos; }));
+  auto [soft, hard] = file_limits_of(server);
+  CAF_CHECK(soft >= std::min<std::uint64_t>(hard, 65'536));
+  CAF_CHECK(run_program(in, {ctl_path(), "put", "users/ann", "Ann"}).end == ending{});
+  httplib::Client web{"127.0.0.1", 7201};
+  web.set_read_timeout(patience);
+  auto found = web.Get("/v1/kv/users/ann");
+  CAF_CHECK(found && found->status == 200 && found->body.find("Ann") != std::string::npos);
+  for (const auto* folder : {"kommander-data", "kommander-data/log", "kommander-data/store"})
+    CAF_CHECK(fs::status(in / folder).permissions() == fs::perms::owner_all);
+
+  child tool{{{ctl_path(), "watch", "users/"}, in / "watched"}};
+  std::atomic<bool> has_event{false};
+  auto stream = std::async(std::launch::async, [&] {
+    httplib::Client own{"127.0.0.1", 7201};
+    own.set_read_timeout(patience);
+    own.Get("/v1/watch?prefix=users/", [&](const char* data, std::size_t size) {
+      has_event = has_event || std::string_view{data, size}.find("users/bob") != std::string::npos;
+      return true;
+    });
+  });
+  CAF_CHECK(eventually([&] {
+    web.Put("/v1/kv/users/bob", "Bob", "text/plain");
+    return has_event && read_file(in / "watched").find("Bob") != std::string::npos;
+  }));
+  server.signal(SIGTERM);
+  CAF_CHECK(server.await_end(patience) == ending{});
+  CAF_MESSAGE(read_file(in / "output"));
+}
+
+CAF_TEST(a server with the default settings compacts its log) {
+  with_cluster(store_servers(1), [](cluster& servers, client& user) {
+    store_user writer{servers, 0};
+    const std::string value(kv::value_bytes_max, 'x');
+    auto is_compacted = [&] {
+      return std::ranges::any_of(user.status(0).partitions,
+                                 [](const auto& each) { return each.partition && each.first > log_index{10}; });
+    };
+    for (auto mebibytes = 0; mebibytes < 256 && !is_compacted(); ++mebibytes)
+      CAF_REQUIRE(writer.store.put("one/key", value).ok());
+    CAF_CHECK(eventually(is_compacted));
+  });
+}
+
+CAF_TEST(a server keeps the store although it is killed) {
+  cluster servers{store_servers(1)};
+  store_user user{servers, 0};
+  for (auto round = 0; round < 3; ++round) {
+    servers.start(0);
+    for (auto i = 0; i < 100; ++i) {
+      auto found = user.find("folder" + std::to_string(i % 7) + "/" + std::to_string(i));
+      if (!found)
+        CAF_FAIL(found.error().message << "\n" << servers.describe());
+      CAF_REQUIRE_EQUAL(found->value, round == 0 ? "" : std::to_string(round));
+      CAF_REQUIRE(user.swap(*found, std::to_string(round + 1)).ok());
+    }
+    if (round < 2)
+      servers.kill(0);
+  }
+  CAF_CHECK(servers.terminate(0) == ending{});
+}
+
+CAF_TEST(the store is linearizable while each server is paused in turn) {
+  cluster servers{store_servers(3)};
+  servers.start_all();
+  const store_user users[] = {{servers, 0}, {servers, 1}, {servers, 2}};
+  shared_counter counter;
+  auto count_at = [&](std::size_t node) {
+    return std::async(std::launch::async, [&, node] {
+      auto swaps = 0;
+      return eventually([&] { return counter.count(users[node % 3]) && ++swaps == 10; });
+    });
+  };
+  for (std::size_t node = 0; node < 3; ++node)
+    CAF_REQUIRE(count_at(node).get());
+  for (std::size_t paused = 0; paused < 3; ++paused) {
+    auto interrupted = count_at(paused);
+    servers.process(paused).signal(SIGSTOP);
+    CAF_CHECK(count_at(paused + 1).get());
+    auto late = count_at(paused); // a former leader must not answer it from its old state
+    CAF_CHECK(count_at(paused + 2).get());
+    servers.resume(paused);
+    CAF_CHECK(interrupted.get() && late.get());
+  }
+  CAF_CHECK_EQUAL(linearizability::check(counter.history).why, "");
+}
+
+CAF_TEST(a call to a paused server ends after the timeout of its request) {
+  with_cluster(store_servers(1), [](cluster& servers, client&) {
+    test::middleman_config config;
+    caf::actor_system system{config};
+    auto node = connect(system, servers.client_address(0), patience).value();
+    servers.pause(0);
+    CAF_CHECK(call(node, query{.timeout = std::chrono::milliseconds{1}}).error().code == status::proposal_timeout);
+    servers.resume(0);
+  });
+}
+
+CAF_TEST(an idle client finds a new member before its only node leaves) {
+  cluster servers{store_servers(1)};
+  servers.start(0);
+  store_user user{servers, 0};
+  CAF_CHECK(user.store.put("users/ann", "Ann").ok());
+  CAF_CHECK(user.store.put("users/big", std::string(7 << 20, 'x')).error().code == status::payload_too_large);
+  servers.start(servers.add_node());
+  test::middleman_config config;
+  caf::actor_system system{config};
+  auto first = connect(system, servers.client_address(0), patience).value();
+  CAF_CHECK(eventually([&] { return call(first, get_membership{})->roster.in_role(member_role::voter).size() == 2; }));
+  CAF_CHECK(call(first, leave_cluster()).ok());
+  servers.kill(0);
+  auto found = user.store.get("users/ann");
+  CAF_CHECK_EQUAL(found ? found->value : found.error().message, "Ann");
+}
