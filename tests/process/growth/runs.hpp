@@ -10,7 +10,7 @@
 namespace growth {
 
 struct plan {
-  std::string folder = {}; ///< Place of the data, the backup and the servers' output. It needs seven times `bytes`.
+  std::string folder = {}; ///< Place of the data, the backup and the servers' output. It needs eleven times `bytes`.
   std::uint64_t bytes = 0; ///< Size of all values.
   std::size_t value_bytes = 65536;         ///< Size of one value.
   std::uint64_t split_bytes = 0;           ///< Option of the servers. 0: their default.
