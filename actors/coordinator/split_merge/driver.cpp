@@ -148,6 +148,12 @@ void split_merge_driver::drive(const operation_info& operation, operation_progre
       return;
     if (progress.roll_back.empty() && now_ - progress.moved_at >= options_.operation_timeout)
       give_up(progress, "the operation made no progress for operation_timeout: " + obstacle_of(operation, progress));
+    // No operator watches it, and the next one follows by itself.
+    if (progress.roll_back.empty() && operation.automatic && progress.phase == operation_phase::fencing
+        && progress.data.attempt == 0)
+      give_up(progress,
+              "a change of leaders or an error has ended the copy, and writes would wait for all of the next one"
+                + (progress.last_trouble.empty() ? "" : "; last error: " + progress.last_trouble));
     if (!progress.roll_back.empty())
       return advance(operation, progress, operation_phase::rolling_back);
   }

@@ -435,6 +435,32 @@ CAF_TEST(a copy that begins five times without an end is rolled back) {
   CAF_CHECK_EQUAL(x.asked(), "advance 2 fencing > rolling_back: the copy has failed 5 times; last error: it failed");
 }
 
+CAF_TEST(an automatic split that loses its copy under the fence is rolled back) {
+  for (auto has_new_leader : {false, true}) {
+    stage x{1};
+    map_begin split;
+    split.source = partition_id{1};
+    split.routed = true;
+    split.planned_in = x.story.state.map().version;
+    x.story.commit(split);
+    x.lead();
+    x.asked();
+    x.give_and_want_fence("abc", "3");
+    x.asked();
+    x.answer("import");
+    x.asked();
+    x.advance();
+    CAF_CHECK_EQUAL(x.asked(), "fence 1 g2");
+    x.answer("fence");
+    CAF_CHECK_EQUAL(x.asked(), "export 1 @3");
+    if (has_new_leader)
+      x.lead(2);
+    else
+      x.refuse_export(status::errored, "no such export");
+    CAF_CHECK(x.asked().starts_with("advance 2 fencing > rolling_back: a change of leaders or an error"));
+  }
+}
+
 CAF_TEST(an invalid part ends the export) {
   auto x = copying_split();
   x.asked();
