@@ -195,10 +195,12 @@ public:
     };
   }
 
+  /// CAF 1.x may call this twice.
   void on_exit() override {
     for (const auto& order : core_.closings())
-      caf::anon_send(nodes_.at(order.node).handle,
-                     close_session(order.partition, order.session.client, order.session.sequence));
+      if (auto node = nodes_.find(order.node); node != nodes_.end())
+        caf::anon_send(node->second.handle,
+                       close_session(order.partition, order.session.client, order.session.sequence));
     end_all(writes_);
     end_feed_reads({});
     end_all(reads_);
