@@ -4,6 +4,7 @@
 #include <sanitizer/tsan_interface.h>
 
 #include <caf/all.hpp>
+#include <caf/detail/sync_request_bouncer.hpp>
 
 namespace {
 
@@ -86,6 +87,12 @@ bool blocking_actor::cleanup(error&& reason, execution_unit* context) {
   __tsan_acquire(&mailbox_);
   return CALL_CAF(bool(void*, error&&, execution_unit*),
                   "_ZN3caf14blocking_actor7cleanupEONS_5errorEPNS_14execution_unitE", this, std::move(reason), context);
+}
+
+/// A message can still arrive after `cleanup` has begun. CAF passes each unread one to this function, and then destroys it.
+void detail::sync_request_bouncer::operator()(const mailbox_element& message) const {
+  __tsan_acquire(const_cast<mailbox_element*>(&message));
+  (*this)(message.sender, message.mid);
 }
 
 // The last owner destroys an object, after all other owners. Here the sanitizer sees the counters themselves.
