@@ -76,6 +76,9 @@ void bound_memory(rocksdb::Options& all, const store_options& options) {
   blocks.cache_index_and_filter_blocks = true;
   blocks.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch; // a miss then reads only a small part
   blocks.partition_filters = true;
+  blocks.pin_l0_filter_and_index_blocks_in_cache = true; // each read asks the filters of all new files
+  all.memtable_prefix_bloom_size_ratio = 0.02;           // and then searches no buffer without its key
+  all.memtable_whole_key_filtering = true;
   blocks.checksum = rocksdb::kXXH3;
   all.table_factory.reset(rocksdb::NewBlockBasedTableFactory(blocks));
   rlimit descriptors{};
@@ -190,17 +193,23 @@ std::optional<std::string> database::get(const std::string& key) const {
   return found;
 }
 
-void database::walk(const std::string& first, const std::string& end, const record_visitor& visit,
-                    rocksdb::ReadOptions options) const {
+std::optional<std::string> database::walk(const std::string& first, const std::string& end, const record_visitor& visit,
+                                          rocksdb::ReadOptions options) const {
   if (first >= end)
-    return;
+    return std::nullopt;
   rocksdb::Slice bound{end};
   options.iterate_upper_bound = &bound; // otherwise RocksDB may read many deleted records behind the last one
   std::unique_ptr<rocksdb::Iterator> each{db_->NewIterator(options)};
   each->Seek(first);
   while (each->Valid() && visit(each->key().ToStringView(), each->value().ToStringView()))
     each->Next();
-  require_ok(each->status());
+  if (!each->status().IsIncomplete()) {
+    require_ok(each->status());
+    return std::nullopt;
+  }
+  std::string last_deleted;
+  require_ok(each->GetProperty("rocksdb.iterator.internal-key", &last_deleted));
+  return last_deleted;
 }
 
 snapshot_ptr database::snapshot() const {

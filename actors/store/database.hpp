@@ -5,6 +5,7 @@
 #pragma once
 
 #include <rocksdb/db.h>
+#include <rocksdb/perf_level.h>
 
 #include <atomic>
 #include <chrono>
@@ -29,6 +30,24 @@ void require_ok(const rocksdb::Status& outcome);
 
 [[noreturn]] void throw_damaged(const std::string& what);
 
+/// Switches RocksDB's counters off on this thread, for its lifetime. They count each comparison of keys.
+class without_counters {
+public:
+  without_counters() {
+    rocksdb::SetPerfLevel(rocksdb::kDisable);
+  }
+
+  without_counters(const without_counters&) = delete;
+  without_counters& operator=(const without_counters&) = delete;
+
+  ~without_counters() {
+    rocksdb::SetPerfLevel(before_);
+  }
+
+private:
+  rocksdb::PerfLevel before_ = rocksdb::GetPerfLevel();
+};
+
 using snapshot_ptr = std::shared_ptr<const rocksdb::Snapshot>;
 
 /// Receives a key and its record, and returns false to end the walk.
@@ -42,9 +61,9 @@ public:
 
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
 
-  /// Walks the keys from `first` to before `end`.
-  void walk(const std::string& first, const std::string& end, const record_visitor& visit,
-            rocksdb::ReadOptions options = {}) const;
+  /// Walks the keys from `first` to before `end`. Returns the key at which `max_skippable_internal_keys` has ended the walk, if any.
+  std::optional<std::string> walk(const std::string& first, const std::string& end, const record_visitor& visit,
+                                  rocksdb::ReadOptions options = {}) const;
 
   [[nodiscard]] snapshot_ptr snapshot() const;
 

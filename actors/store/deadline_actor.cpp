@@ -14,6 +14,9 @@ using deadline_actor = cafx::typed<void(alarm)>;
 /// Limits of a sleep. The maximum prevents an overflow in the clock of CAF.
 constexpr duration sleep_min = std::chrono::milliseconds{1}, sleep_max = std::chrono::hours{24};
 
+/// Maximum sleep for a date. Its clock may jump ahead at any time, and a pending alarm does not notice that.
+constexpr duration date_sleep_max = std::chrono::minutes{1};
+
 /// Pause after the replica has refused to tell its steady time.
 constexpr duration refusal_pause = std::chrono::milliseconds{100};
 
@@ -22,10 +25,11 @@ constexpr duration at_once = duration::min();
 
 class deadline_impl final : public deadline_actor::base {
 public:
-  deadline_impl(caf::actor_config& config, worker_context here, store_actor store)
+  deadline_impl(caf::actor_config& config, worker_context here, store_actor store, bool has_dates)
     : deadline_actor::base{config},
       here_{std::move(here)},
-      store_{std::move(store)} {}
+      store_{std::move(store)},
+      has_dates_{has_dates} {}
 
   const char* name() const override {
     return "kommander.deadlines";
@@ -53,7 +57,9 @@ private:
       return;
     ask(
       this, here_.log, query{.payload = steady_time_question(), .policy = read_policy::local, .forward = false},
-      [this](const query_result& time) { find(decode<duration>(time.answer).value()); },
+      [this](const query_result& time) {
+        find(has_dates_ ? std::chrono::milliseconds{time.time.milliseconds()} : decode<duration>(time.answer).value());
+      },
       [this](const caf::error&) {
         is_busy_ = false;
         delayed_send(this, refusal_pause, alarm{at_once});
@@ -77,18 +83,32 @@ private:
     if (work.next && *work.next <= now)
       must_look_ = true;
     else if (work.next)
-      sleep_until(std::clamp(*work.next, now + sleep_min, now + sleep_max), now);
+      sleep_until(std::clamp(*work.next, now + sleep_min, now + (has_dates_ ? date_sleep_max : sleep_max)), now);
     open_ = work.proposals.size() + 1;
-    for (auto& each : work.proposals) {
-      each.forward = false;
-      ask(
-        this, here_.log, std::move(each), [this](const propose_result&) { end_one(); },
-        [this](const caf::error& why) {
-          trouble_ = "a proposal of on_deadline has failed: " + failure_of(why).message;
-          end_one();
-        });
-    }
+    for (auto& each : work.proposals)
+      std::visit([this](auto& next) { this->pass_on(std::move(next)); }, each);
     end_one();
+  }
+
+  void pass_on(propose request) {
+    hand_over(here_.log, std::move(request), "a proposal");
+  }
+
+  /// A worker that has not started yet costs only the next review.
+  void pass_on(worker_request request) {
+    request.partition = here_.partition;
+    hand_over(here_.node(), std::move(request), "a request");
+  }
+
+  template <class Handle, class Request>
+  void hand_over(const Handle& receiver, Request request, const char* what) {
+    request.forward = false;
+    ask(
+      this, receiver, std::move(request), [this](const answer_of<Request>&) { end_one(); },
+      [this, what](const caf::error& why) {
+        trouble_ = what + (" of on_deadline has failed: " + failure_of(why).message);
+        end_one();
+      });
   }
 
   /// An earlier alarm asks again anyway, so alarms do not accumulate.
@@ -109,6 +129,7 @@ private:
 
   worker_context here_;
   store_actor store_;
+  bool has_dates_;            ///< As `store_rules::deadlines_are_dates`.
   std::set<duration> alarms_; ///< Steady times of the pending alarms.
   bool is_busy_ = false;      ///< True from a question until the results of its proposals.
   bool must_look_ = false;
@@ -118,8 +139,9 @@ private:
 
 } // namespace
 
-any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store) {
-  return system.spawn<deadline_impl>(here, std::move(store));
+any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store,
+                                bool has_dates) {
+  return system.spawn<deadline_impl>(here, std::move(store), has_dates);
 }
 
 } // namespace kommander::row_storage

@@ -8,6 +8,7 @@ namespace {
 
 // Limits of one step.
 constexpr std::size_t step_keys_max = 1024;
+constexpr std::size_t step_deleted_max = 4096; // between two keys
 constexpr std::size_t step_proposals_max = 128;
 constexpr std::size_t step_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t due_rows_max = 256;
@@ -17,7 +18,8 @@ void add_proposals(due_work& to, const std::map<std::uint32_t, std::vector<row>>
   for (const auto& [key_hash, rows] : due) {
     try {
       to.proposals.push_back(rules.on_deadline(rows, key_reader{from, key_hash}));
-      to.proposals.back().key = request_key::of_hash(key_hash);
+      auto key = request_key::of_hash(key_hash);
+      std::visit([&key](auto& request) { request.key = key; }, to.proposals.back());
     } catch (const std::exception& why) {
       to.thrown = why.what();
     } catch (...) {
@@ -49,8 +51,11 @@ due_work deadline_watch::find(const find_due& question, const half& from, const 
   auto first = advance(cursor_, end_of(table::deadlines), from);
   add_proposals(work, first.due, from, rules);
   work.next = review_ ? asked_.now : first.next;
-  if (review_at_ && (!work.next || *review_at_ < *work.next))
-    work.next = review_at_;
+  if (woken_for_ <= asked_.now)
+    woken_for_.reset();
+  for (auto other : {review_at_, woken_for_})
+    if (other && (!work.next || *other < *work.next))
+      work.next = other;
   wake_before_ = work.next.value_or(duration::max());
   return work;
 }
@@ -60,7 +65,7 @@ deadline_watch::step deadline_watch::advance(std::string& cursor, const std::str
   step found;
   auto stop = end;
   std::size_t keys = 0, size = 0, most_rows = 0;
-  from.walk(cursor, end, [&](std::string_view key, auto) {
+  auto take = [&](std::string_view key, auto) {
     auto is_full = keys++ == step_keys_max || found.due.size() == step_proposals_max || size >= step_bytes_max
                    || most_rows == due_rows_max;
     auto place = place_in(key);
@@ -81,7 +86,13 @@ deadline_watch::step deadline_watch::advance(std::string& cursor, const std::str
       unreviewed_ = key;
     review_at_ = review_at_.value_or(asked_.now + pause_);
     return true;
-  });
+  };
+  rocksdb::ReadOptions briefly;
+  briefly.max_skippable_internal_keys = step_deleted_max;
+  if (auto deleted = from.walk(cursor, end, take, briefly)) {
+    found.next = std::max(asked_.now, deadline_in(*deleted) + duration{1});
+    stop = *std::move(deleted);
+  }
   cursor = std::move(stop);
   return found;
 }
@@ -100,7 +111,8 @@ void deadline_watch::note(const std::string& key) {
   if (!asked_.wake || !asked_.keys.contains(hash_in(place_in(key))))
     return;
   cursor_ = std::min(cursor_, key);
-  if (deadline_in(key) + duration{1} < wake_before_) {
+  if (auto due = deadline_in(key) + duration{1}; due < wake_before_) {
+    woken_for_ = due;
     wake_before_ = duration::min();
     asked_.wake();
   }

@@ -2,10 +2,13 @@
 ///
 /// A cursor passes the index of deadlines once, so it never reads the deleted keys behind it again. A second pass, the *review*,
 /// follows after a pause. It proposes the rows that have stayed, so these never delay other rows.
+///
+/// RocksDB keeps deleted keys until a compaction. A step passes a limited number of them, and those in the future only when their time comes.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <variant>
 #include <vector>
 
 #include "actors/store/half.hpp"
@@ -22,7 +25,7 @@ struct find_due {
 };
 
 struct due_work {
-  std::vector<propose> proposals;
+  std::vector<std::variant<propose, worker_request>> proposals;
   std::optional<duration> next; ///< Steady time of the next question. Unset: only after `wake`.
   std::string thrown;           ///< Text of an exception of `on_deadline`.
   bool is_stuck = false;        ///< True if the same rows have stayed through all pauses.
@@ -65,6 +68,8 @@ private:
   std::uint64_t stayed_ = 0; ///< Digest of the last review.
   duration pause_ = pause_min;
   duration wake_before_ = duration::min();
+  /// Time for which the last `wake` was called. The worker asks then, even if that row is gone. So later rows need no `wake`.
+  std::optional<duration> woken_for_;
 };
 
 } // namespace kommander::row_storage

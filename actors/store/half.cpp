@@ -18,10 +18,11 @@ std::optional<row_body> half::body_at(std::string_view place) const {
   return record ? std::optional{intact_body(*std::move(record))} : std::nullopt;
 }
 
-void half::walk(std::string_view first, std::string_view end, const record_visitor& visit,
-                const rocksdb::ReadOptions& options) const {
+std::optional<std::string> half::walk(std::string_view first, std::string_view end, const record_visitor& visit,
+                                      const rocksdb::ReadOptions& options) const {
   auto pass = [&](std::string_view key, std::string_view record) { return visit(key.substr(prefix.size()), record); };
-  db.walk(joined(prefix, first), joined(prefix, end), pass, options);
+  auto next = db.walk(joined(prefix, first), joined(prefix, end), pass, options);
+  return next ? std::optional{next->substr(prefix.size())} : std::nullopt;
 }
 
 void half::walk_rows(std::string_view first, std::string_view end, const body_visitor& visit,

@@ -18,8 +18,9 @@ struct half {
 
   [[nodiscard]] std::optional<row_body> body_at(std::string_view place) const;
 
-  void walk(std::string_view first, std::string_view end, const record_visitor& visit,
-            const rocksdb::ReadOptions& options = {}) const;
+  /// As `database::walk`.
+  std::optional<std::string> walk(std::string_view first, std::string_view end, const record_visitor& visit,
+                                  const rocksdb::ReadOptions& options = {}) const;
 
   /// Walks the rows from one place to before another.
   void walk_rows(std::string_view first, std::string_view end, const body_visitor& visit,
@@ -49,14 +50,22 @@ inline constexpr std::size_t passed_rows_max = 10'000;
 
 class partition_reader final : public partition_rows {
 public:
-  partition_reader(const half& from, hash_range keys) : from_{from}, keys_{keys} {}
+  partition_reader(const half& from, hash_range keys, std::function<row_counts()> count)
+    : from_{from},
+      keys_{keys},
+      count_{std::move(count)} {}
 
   [[nodiscard]] const key_rows& of(const request_key& key) const override;
   std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const override;
 
+  [[nodiscard]] row_counts counts() const override {
+    return count_();
+  }
+
 private:
   const half& from_;
   hash_range keys_;
+  std::function<row_counts()> count_;
   mutable std::map<std::uint32_t, key_reader> readers_;
 };
 

@@ -27,35 +27,44 @@ T intact(std::string_view record, const char* what) {
   return *std::move(found);
 }
 
-void add_sizes(rocksdb::WriteBatch& batch, const half& to, const size_histogram& before, const size_changes& changes) {
-  for (auto [bucket, growth] : changes) {
+void add_sizes(rocksdb::WriteBatch& batch, const half& to, const bucket_list& changed) {
+  for (const auto& [bucket, next] : changed) {
     auto key = joined(to.prefix, table::sizes, bucket);
-    if (auto size = before.of(bucket) + growth; growth != 0)
-      require_ok(size == 0 ? batch.Delete(key) : batch.Put(key, joined(size)));
+    require_ok(next.size == 0 ? batch.Delete(key) : batch.Put(key, joined(next.size, next.counts)));
   }
+}
+
+bucket_content intact_bucket(std::string_view record) {
+  if (record.size() < sizeof(std::int64_t))
+    throw_damaged("size");
+  auto counts = record.substr(sizeof(std::int64_t));
+  if (!counts.empty())
+    intact<row_counts>(counts, "count of rows");
+  return {number_in<std::int64_t>(record), std::string{counts}};
 }
 
 void erase_half(rocksdb::WriteBatch& batch, const half& which) {
   require_ok(batch.DeleteRange(which.prefix, which.prefix + after_all));
 }
 
-/// Returns the change of the sizes without the rows of `keys`. It reads only buckets that the range divides.
-size_changes without(hash_range keys, const size_histogram& sizes, const half& from) {
-  size_changes changes;
+/// Adds the removal of the rows of `keys` to the changes. It reads only buckets that the range divides.
+void leave_out(size_changes& changes, hash_range keys, const size_histogram& sizes, const half& from,
+               const store_rules& rules) {
   const auto& all = sizes.buckets();
   for (auto i = all.lower_bound(bucket_of(keys.first)); i != all.end() && i->first <= bucket_of(keys.last); ++i) {
     auto whole = hashes_of(i->first);
     hash_range part{std::max(whole.first, keys.first), std::min(whole.last, keys.last)};
     auto subtract = [&](std::string_view place, const row_body& body) {
-      changes[i->first] -= static_cast<std::int64_t>(body.size_at(place));
+      auto& growth = changes[i->first];
+      growth.size -= static_cast<std::int64_t>(body.size_at(place));
+      growth.count(rules, place.substr(hash_bytes), body.listed, -1);
       return true;
     };
     if (part == whole)
-      changes[i->first] = -i->second;
+      changes[i->first].size = -i->second.size;
     else
       from.walk_rows(joined(part.first), joined(part.last + 1), subtract, in_bulk());
   }
-  return changes;
 }
 
 import_result accepted(const applied& state) {
@@ -67,6 +76,7 @@ import_result accepted(const applied& state) {
 partition_store::partition_store(std::shared_ptr<shared_store> shared, partition_id id)
   : shared_{std::move(shared)},
     db_{shared_->db},
+    id_{id},
     prefix_{joined('p', id.value())} {}
 
 half partition_store::half_of(bool is_second) const {
@@ -88,9 +98,9 @@ void partition_store::load() {
     return;
   auto record = db_.get(prefix_ + head_record);
   auto head = record ? intact<partition_head>(*record, "head of a partition") : partition_head{};
-  size_changes sizes;
-  half_of(head.uses_second_half).walk(joined(table::sizes), end_of(table::sizes), [&](auto key, auto size) {
-    sizes[number_in<std::uint16_t>(key.substr(sizeof(table)))] = number_in<std::int64_t>(size);
+  bucket_list sizes;
+  half_of(head.uses_second_half).walk(joined(table::sizes), end_of(table::sizes), [&](auto key, auto content) {
+    sizes.emplace_back(number_in<std::uint16_t>(key.substr(sizeof(table))), intact_bucket(content));
     return true;
   });
   result_records_.clear();
@@ -104,8 +114,13 @@ void partition_store::load() {
   });
   head_ = std::move(head);
   durable_ = head_.applied;
-  sizes_.add(sizes);
+  sizes_.set(std::move(sizes));
   is_loaded_ = true;
+  show();
+}
+
+void partition_store::show() {
+  shared_->partitions->open(id_, in_use().prefix, sizes_.counts());
 }
 
 durable_state partition_store::handle(const get_durable_index& question) {
@@ -122,6 +137,7 @@ durable_state partition_store::handle(const get_durable_index& question) {
 void partition_store::handle(const drop_partition&) {
   rocksdb::WriteBatch batch;
   require_ok(batch.DeleteRange(prefix_, prefix_ + after_all));
+  shared_->partitions->close(id_);
   unsynced_ = {{db_.write(batch), {}}};
   db_.note_removed(sizes_.total());
   head_ = {};
@@ -138,7 +154,8 @@ void partition_store::handle(const drop_partition&) {
 // -- writes ---------------------------------------------------------------------------------------------------------
 
 void partition_store::write(rocksdb::WriteBatch& batch, partition_head next, const change_summary& summary) {
-  add_sizes(batch, in_use(), sizes_, summary.sizes);
+  auto sizes = sizes_.after(summary.sizes);
+  add_sizes(batch, in_use(), sizes);
   require_ok(batch.Put(prefix_ + head_record, encode(next).view()));
   auto first_sync = db_.write(batch);
   if (unsynced_.empty() || unsynced_.back().sync != first_sync)
@@ -148,7 +165,8 @@ void partition_store::write(rocksdb::WriteBatch& batch, partition_head next, con
     db_.hasten_sync();
   head_ = std::move(next);
   auto before = sizes_.total();
-  sizes_.add(summary.sizes);
+  if (sizes_.set(std::move(sizes)))
+    shared_->partitions->set_counts(id_, sizes_.counts());
   db_.note_removed(before - std::min(before, sizes_.total()));
   for (auto place : summary.places)
     exports_.note(place);
@@ -243,7 +261,7 @@ void partition_store::write_entries(const row_changes& changes, partition_head n
     require_ok(batch.Delete(results_key(*old)));
   if (!results.empty())
     require_ok(batch.Put(results_key(results.back().index), encode(results).view()));
-  write(batch, std::move(next), changes.add_to(batch));
+  write(batch, std::move(next), changes.add_to(batch, shared_->rules));
   result_records_.erase(result_records_.begin(), needed);
   if (!results.empty())
     result_records_.push_back(results.back().index);
@@ -253,7 +271,16 @@ machine_answer partition_store::handle(const machine_query& question) {
   if (!shared_->rules.query)
     throw std::logic_error{"it answers no queries: set store_rules::query"};
   auto rows = in_use();
-  return {shared_->rules.query(question, partition_reader{rows, question.keys.value_or(hash_range{})})};
+  auto keys = question.keys.value_or(hash_range{});
+  auto count = [&] {
+    size_changes moving;
+    if (keys.first > 0)
+      leave_out(moving, {0, keys.first - 1}, sizes_, rows, shared_->rules);
+    if (keys.last < key_hash_max)
+      leave_out(moving, {keys.last + 1, key_hash_max}, sizes_, rows, shared_->rules);
+    return sizes_.counts_after(moving);
+  };
+  return {shared_->rules.query(question, partition_reader{rows, keys, count})};
 }
 
 due_work partition_store::handle(const find_due& question) {
@@ -297,16 +324,15 @@ import_result partition_store::handle(const import_state& part) {
     changes.add_new(place, *body);
   }
   rocksdb::WriteBatch batch;
-  auto sizes = changes.add_to(batch).sizes;
-  add_sizes(batch, other, arrival_->sizes, sizes);
+  auto sizes = arrival_->sizes.after(changes.add_to(batch, shared_->rules).sizes);
+  add_sizes(batch, other, sizes);
   auto times = found->header ? found->header->times : arrival_->times;
   if (part.last) {
-    switch_halves(batch, part.index, times);
-    sizes_.add(sizes);
+    switch_halves(batch, part.index, times, std::move(sizes));
     return accepted(report());
   }
   db_.write(batch);
-  arrival_->sizes.add(sizes);
+  arrival_->sizes.set(std::move(sizes));
   arrival_->offset += part.data.size();
   arrival_->rest = found->rest.compacted();
   arrival_->last_place = std::string{last_place};
@@ -314,16 +340,25 @@ import_result partition_store::handle(const import_state& part) {
   return {true, {}};
 }
 
-void partition_store::switch_halves(rocksdb::WriteBatch& batch, log_index index, const latest_times& times) {
+void partition_store::switch_halves(rocksdb::WriteBatch& batch, log_index index, const latest_times& times,
+                                    bucket_list last_sizes) {
   if (head_.applied || sizes_.total() > 0) { // an empty partition needs no range deletion, which slows down reads
     erase_half(batch, in_use());
     require_ok(batch.DeleteRange(results_key({}), prefix_ + after_all));
   }
-  write(batch, {index, head_.cluster, !head_.uses_second_half, times, index});
+  shared_->partitions->stop_readers(id_);
+  try {
+    write(batch, {index, head_.cluster, !head_.uses_second_half, times, index});
+  } catch (...) {
+    show(); // the former rows stay
+    throw;
+  }
   unsynced_.erase(unsynced_.begin(), unsynced_.end() - 1); // the former state may have had a higher index
   durable_ = {};
   db_.note_removed(sizes_.total());
   sizes_ = std::exchange(arrival_, std::nullopt)->sizes;
+  sizes_.set(std::move(last_sizes));
+  show();
   result_records_.clear();
   exports_ = {};
   deadlines_.restart();
@@ -346,7 +381,10 @@ void partition_store::discard_arrival() {
 // -- keys that move -------------------------------------------------------------------------------------------------
 
 state_chunk partition_store::handle(const export_range& request) {
-  return exports_.next(request, in_use(), {shared_->rules.name, {head_.times.of(request.what.range)}});
+  auto wanted = request;
+  if (shared_->rules.deadlines_are_dates)
+    wanted.steady_time = {};
+  return exports_.next(wanted, in_use(), {shared_->rules.name, {head_.times.of(request.what.range)}});
 }
 
 import_result partition_store::handle(const import_range& part) {
@@ -364,7 +402,8 @@ import_result partition_store::handle(const import_range& part) {
   row_changes changes{in_use()};
   for (auto& [place, body] : found->rows) {
     if (body && body->deadline)
-      body->deadline = bounded(bounded(*body->deadline) + part.steady_time);
+      body->deadline =
+        bounded(bounded(*body->deadline) + (shared_->rules.deadlines_are_dates ? duration{} : part.steady_time));
     changes.set(place, std::move(body));
   }
   auto next = head_;
@@ -372,7 +411,7 @@ import_result partition_store::handle(const import_range& part) {
   if (found->header)
     next.times.add_arrival(part.what.range, found->header->times.own);
   rocksdb::WriteBatch batch;
-  write(batch, std::move(next), changes.add_to(batch));
+  write(batch, std::move(next), changes.add_to(batch, shared_->rules));
   return accepted(report());
 }
 
@@ -385,7 +424,8 @@ applied partition_store::handle(const drop_range& request) {
 
 void partition_store::drop_rows(hash_range keys, log_index applied_then) {
   auto rows = in_use();
-  change_summary summary{without(keys, sizes_, rows), {}, {}};
+  change_summary summary;
+  leave_out(summary.sizes, keys, sizes_, rows, shared_->rules);
   auto next = head_;
   next.applied = applied_then;
   if (keys == next.times.arrived_keys())

@@ -8,6 +8,7 @@
 
 #include "actors/store/deadline_watch.hpp"
 #include "actors/store/exports.hpp"
+#include "actors/store/open_partitions.hpp"
 #include "actors/store/row_changes.hpp"
 #include "kommander/encoding.hpp"
 
@@ -19,6 +20,8 @@ struct shared_store {
 
   const store_rules rules;
   database db;
+  /// Has its own owners, because `row_store::counts` must not be the one that closes the database.
+  const std::shared_ptr<open_partitions> partitions = std::make_shared<open_partitions>();
 };
 
 /// Record that each write of a partition replaces.
@@ -98,12 +101,14 @@ private:
                      log_index results_kept);
   void write(rocksdb::WriteBatch& batch, partition_head next, const change_summary& summary = {});
   void drop_rows(hash_range keys, log_index applied_then);
-  void switch_halves(rocksdb::WriteBatch& batch, log_index index, const latest_times& times);
+  void switch_halves(rocksdb::WriteBatch& batch, log_index index, const latest_times& times, bucket_list last_sizes);
+  void show();
   void discard_arrival();
   applied report();
 
   std::shared_ptr<shared_store> shared_; ///< Outlives the snapshots of `exports_`.
   database& db_;
+  partition_id id_;
   std::string prefix_;
   bool is_loaded_ = false;
   partition_head head_;

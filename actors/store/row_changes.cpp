@@ -78,7 +78,7 @@ void row_changes::undo() {
     undo_.back().first->pending = std::move(undo_.back().second);
 }
 
-change_summary row_changes::add_to(rocksdb::WriteBatch& batch) const {
+change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules& rules) const {
   change_summary summary;
   const auto& prefix = base_.prefix;
   for (const auto& [place, each] : slots_) {
@@ -95,8 +95,16 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch) const {
       require_ok(batch.Delete(prefix + deadline_key(*before.deadline, place)));
     if (after.deadline && after.deadline != before.deadline)
       require_ok(batch.Put(prefix + summary.deadline_keys.emplace_back(deadline_key(*after.deadline, place)), {}));
-    if (after.size != before.size)
-      summary.sizes[bucket_of(hash_in(place))] += after.size - before.size;
+    if (after.size != before.size || after.listed != before.listed) {
+      auto& growth = summary.sizes[bucket_of(hash_in(place))];
+      growth.size += after.size - before.size;
+      auto name = std::string_view{place}.substr(hash_bytes);
+      auto keeps_group = before.size > 0 && body && after.listed == before.listed;
+      if (!keeps_group && before.size > 0)
+        growth.count(rules, name, before.listed, -1);
+      if (!keeps_group && body)
+        growth.count(rules, name, after.listed, 1);
+    }
     summary.places.emplace_back(place);
   }
   return summary;

@@ -41,7 +41,7 @@ public:
   }
 
   /// Adds the rows and their indexes to a write.
-  change_summary add_to(rocksdb::WriteBatch& batch) const;
+  change_summary add_to(rocksdb::WriteBatch& batch, const store_rules& rules) const;
 
 private:
   /// The parts of a row on which sizes and indexes depend.

@@ -1,11 +1,13 @@
-/// Exact size of a partition's rows, by buckets of key hashes. Pure.
+/// Exact size of a partition's rows, and their number in each group, by buckets of key hashes. Pure.
 #pragma once
 
 #include <cstdint>
-#include <cstdlib>
 #include <map>
+#include <string>
+#include <utility>
+#include <vector>
 
-#include "kommander/state_machine.hpp"
+#include "kommander/store.hpp"
 
 namespace kommander::row_storage {
 
@@ -21,60 +23,57 @@ inline hash_range hashes_of(std::uint16_t bucket) {
   return {first, first + ((1U << bucket_bits) - 1)};
 }
 
-/// Growth of buckets, in bytes.
-using size_changes = std::map<std::uint16_t, std::int64_t>;
+struct bucket_content {
+  std::int64_t size = 0;   ///< In bytes. 0: the bucket has no rows.
+  std::string counts = {}; ///< Encoded `row_counts`, which need less memory so. Empty: no row has a group.
+};
+
+/// New contents of buckets.
+using bucket_list = std::vector<std::pair<std::uint16_t, bucket_content>>;
+
+struct bucket_growth {
+  std::int64_t size = 0;
+  std::map<std::string, std::int64_t> rows = {}; ///< By group.
+
+  /// Notes a row that begins (1) or ends (-1).
+  void count(const store_rules& rules, std::string_view name, bool listed, int change);
+};
+
+using size_changes = std::map<std::uint16_t, bucket_growth>;
 
 class size_histogram {
 public:
   /// Returns the buckets with rows.
-  [[nodiscard]] const std::map<std::uint16_t, std::int64_t>& buckets() const noexcept {
+  [[nodiscard]] const std::map<std::uint16_t, bucket_content>& buckets() const noexcept {
     return buckets_;
-  }
-
-  [[nodiscard]] std::int64_t of(std::uint16_t bucket) const {
-    auto found = buckets_.find(bucket);
-    return found != buckets_.end() ? found->second : 0;
   }
 
   [[nodiscard]] std::uint64_t total() const noexcept {
     return static_cast<std::uint64_t>(total_);
   }
 
-  void add(const size_changes& changes) {
-    for (auto [bucket, growth] : changes) {
-      if ((buckets_[bucket] += growth) == 0)
-        buckets_.erase(bucket);
-      total_ += growth;
-      below_ += bucket < border_ ? growth : 0;
-      drift_ += std::abs(growth);
-    }
+  [[nodiscard]] const row_counts& counts() const noexcept {
+    return counts_;
   }
+
+  /// Returns the buckets that differ after the changes.
+  [[nodiscard]] bucket_list after(const size_changes& changes) const;
+
+  /// Returns the counts after the changes.
+  [[nodiscard]] row_counts counts_after(const size_changes& changes) const;
+
+  /// Replaces buckets. Returns true if the counts of any one have changed.
+  bool set(bucket_list changed);
 
   /// Returns a border of buckets with its exact size below. A search for the best one follows each change of 3 % of the size.
   /// If all rows are in one bucket, nothing is below.
-  state_middle middle() {
-    if (buckets_.empty())
-      return {};
-    if (drift_ > total_ / 32 || (buckets_.size() > 1 && (below_ == 0 || below_ == total_)))
-      find_middle();
-    return {hashes_of(border_).first, static_cast<std::uint64_t>(below_)};
-  }
+  state_middle middle();
 
 private:
-  void find_middle() {
-    drift_ = below_ = 0;
-    border_ = buckets_.begin()->first;
-    std::int64_t sum = 0;
-    for (auto [bucket, size] : buckets_) {
-      if (std::abs(2 * sum - total_) > std::abs(2 * below_ - total_))
-        break;
-      border_ = bucket;
-      below_ = sum;
-      sum += size;
-    }
-  }
+  void find_middle();
 
-  std::map<std::uint16_t, std::int64_t> buckets_;
+  std::map<std::uint16_t, bucket_content> buckets_;
+  row_counts counts_;
   std::int64_t total_ = 0;
   std::uint16_t border_ = 0; ///< First bucket of the upper part.
   std::int64_t below_ = 0;

@@ -42,6 +42,7 @@ using runner = cafx::typed<job_done(job)>;
 runner::behavior_type run_jobs(runner::pointer self) {
   cafx::use_library_handlers(self);
   return {[](job& next) {
+    without_counters faster;
     std::exchange(next.run, {})(); // releases its references before the answer
     return job_done{};
   }};
@@ -365,7 +366,10 @@ public:
   row_storage::store_actor actor;
   std::string name;
   std::uint32_t version = 1;
-  bool has_deadlines = false; ///< True if the rules have `on_deadline`.
+  bool has_deadlines = false;                         ///< True if the rules have `on_deadline`.
+  std::weak_ptr<row_storage::shared_store> rows = {}; ///< Weak, because the actor decides when the database closes.
+  std::shared_ptr<row_storage::open_partitions> partitions = {};
+  bool has_dates = false; ///< As `store_rules::deadlines_are_dates`.
 };
 
 row_store::operator machine_handle() const {
@@ -377,10 +381,26 @@ row_store::operator machine_handle() const {
 result<worker_registration> row_store::serve_deadlines(const raft_actor& node) const {
   if (!shared_->has_deadlines)
     return failure{status::invalid_argument, "the rules have no on_deadline, but serve_deadlines proposes it; set it"};
-  return spawn_on_leader(node, all_partitions,
-                         [store = shared_->actor](caf::actor_system& system, const worker_context& here) {
-                           return row_storage::spawn_deadline_worker(system, here, store);
-                         });
+  return spawn_on_leader(
+    node, all_partitions,
+    [store = shared_->actor, has_dates = shared_->has_dates](caf::actor_system& system, const worker_context& here) {
+      return row_storage::spawn_deadline_worker(system, here, store, has_dates);
+    });
+}
+
+void row_store::read(partition_id partition, const request_key& key,
+                     const std::function<void(const key_rows& rows)>& reader) const {
+  if (key.hash() > key_hash_max)
+    throw std::invalid_argument{"the read has no key, but each row of the store belongs to one; name the key"};
+  auto open = shared_->rows.lock();
+  if (!open)
+    throw std::runtime_error{"the store has closed, because its actor has ended; open it again"};
+  row_storage::without_counters faster;
+  shared_->partitions->read(open->db, partition, key.hash(), reader);
+}
+
+row_counts row_store::counts(partition_id partition) const {
+  return shared_->partitions->counts(partition);
 }
 
 result<row_store> open_store(caf::actor_system& system, const store_options& options, store_rules rules) {
@@ -396,8 +416,11 @@ result<row_store> open_store(caf::actor_system& system, const store_options& opt
   if (!rules.apply)
     return refusal(status::invalid_argument, "the rules have no apply; set it");
   row_store::implementation made{{}, rules.name, rules.version, static_cast<bool>(rules.on_deadline)};
+  made.has_dates = rules.deadlines_are_dates;
   try {
     auto shared = std::make_shared<row_storage::shared_store>(options, std::move(rules));
+    made.rows = shared;
+    made.partitions = shared->partitions;
     made.actor = system.spawn<row_storage::store_impl>(std::move(shared), options.own_threads);
   } catch (const std::exception& why) {
     return refusal(status::storage_failed, why.what());

@@ -22,7 +22,8 @@ inline constexpr std::size_t waiting_messages_max = 16'384;
 /// application can be mistaken for it.
 const bytes& steady_time_question();
 
-any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store);
+any_actor spawn_deadline_worker(caf::actor_system& system, const worker_context& here, store_actor store,
+                                bool has_dates);
 
 } // namespace kommander::row_storage
 

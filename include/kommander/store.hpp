@@ -7,10 +7,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "kommander/state_machine.hpp"
@@ -33,6 +35,7 @@ struct row {
   bytes value = {};    ///< Any bytes.
   bool listed = false; ///< True if `partition_rows::list` finds the row. That costs one more write at its creation.
   /// Time at which the row is due, by the `entry::steady_time` of its partition. It keeps its distance when the row moves.
+  /// With `store_rules::deadlines_are_dates`, it is a date instead.
   std::optional<duration> deadline = {};
   std::uint32_t key_hash = any_key; ///< Owner of the row. The store sets it.
 
@@ -81,6 +84,13 @@ protected:
   ~entry_rows() = default;
 };
 
+/// Maximum number of groups that a partition counts, and the maximum length of their names. The rows of other groups count under the
+/// empty name. Only the sum is exact then, and no entry fails.
+inline constexpr std::size_t row_groups_max = 1024, row_group_bytes_max = 255;
+
+/// Number of rows by group; see `store_rules::group_of`. A group without rows is absent.
+using row_counts = std::map<std::string, std::uint64_t>;
+
 /// Rows of `machine_query::keys` at one moment, valid during one query.
 class partition_rows {
 public:
@@ -90,6 +100,9 @@ public:
   /// Walks the `listed` rows with a hash in `keys`, in the order of their names. One call passes over a limited number of other
   /// rows. After these it returns the name at which another call continues. Unset: the walk has ended.
   virtual std::optional<std::string> list(const name_range& names, hash_range keys, const row_visitor& visit) const = 0;
+
+  /// As `row_store::counts`, but only with the rows of `machine_query::keys`.
+  [[nodiscard]] virtual row_counts counts() const = 0;
 
 protected:
   ~partition_rows() = default;
@@ -106,7 +119,14 @@ struct store_rules {
   std::function<bytes(const machine_query& asked, const partition_rows& rows)> query = {};
   /// Returns the proposal for rows of one key hash that are due; see `serve_deadlines`. The store sets its key. The entry must
   /// check `row::deadline` against its own steady time, and remove the rows or change their deadlines. `due` has at most 256 rows.
-  std::function<propose(const std::vector<row>& due, const key_rows& rows)> on_deadline = {};
+  /// A `worker_request` in its place leaves the entry to a worker on this leader, which answers after it.
+  std::function<std::variant<propose, worker_request>(const std::vector<row>& due, const key_rows& rows)> on_deadline =
+    {};
+  /// Returns the group of a row for `row_store::counts`, and always the same one. Empty: the row is not counted.
+  std::function<std::string(std::string_view name, bool listed)> group_of = {};
+  /// True if each `row::deadline` is a date: the time since 1970 by the clock of `entry::time`. That clock also counts the time
+  /// without a running node, but it may jump ahead. False suits leases, which must never end early.
+  bool deadlines_are_dates = false;
 };
 
 struct store_options {
@@ -130,6 +150,17 @@ public:
   /// Lets the leader of each partition propose `store_rules::on_deadline` when rows are due. Call it on each node, after each start.
   /// A partition without due rows stays quiescent. Errors: as in `spawn_on_leader`, and `invalid_argument` without `on_deadline`.
   [[nodiscard]] result<worker_registration> serve_deadlines(const raft_actor& node) const;
+
+  /// Calls `reader` with this replica's rows of one key, on the caller's thread, and blocks for the disk. No entry waits for it. Each
+  /// function of `rows` sees all applied entries, also those that arrive meanwhile. The rows are only valid while the partition owns the
+  /// key, and a former leader may see anything. So a worker shows its result only after a proposal or a read barrier through its fence.
+  /// Throws if the partition is not open, if a snapshot replaces it meanwhile, or after an error of the disk. A full disk is no error.
+  void read(partition_id partition, const request_key& key,
+            const std::function<void(const key_rows& rows)>& reader) const;
+
+  /// Returns the number of this replica's rows in each group of `store_rules::group_of`. It does not block or wake the partition.
+  /// Rows that move in a split or a merge count in both partitions for a while. Empty if the partition is not open.
+  [[nodiscard]] row_counts counts(partition_id partition) const;
 
 private:
   std::shared_ptr<implementation> shared_;

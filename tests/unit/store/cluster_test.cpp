@@ -19,12 +19,12 @@ namespace {
 
 class script_cluster : public cluster_test::test_cluster {
 public:
-  explicit script_cluster(testing::cluster_options options = {})
-    : test_cluster{[this](caf::actor_system& in, std::size_t number) -> machine_handle {
+  explicit script_cluster(testing::cluster_options options = {}, const store_rules& rules = script_rules())
+    : test_cluster{[this, rules](caf::actor_system& in, std::size_t number) -> machine_handle {
                      store_options own{disk_ / std::to_string(number), least_memory, false};
                      opened_.reset(); // of a start that has failed
                      scheduler.settle();
-                     return opened_.emplace(open_store(in, own, script_rules()).value());
+                     return opened_.emplace(open_store(in, own, rules).value());
                    },
                    with_deadlines(std::move(options), this)} {
     start_all();
@@ -58,6 +58,40 @@ private:
   test::temporary_directory disk_{true};
   std::optional<row_store> opened_;
 };
+
+/// Leaves due rows to the worker "keeper".
+store_rules rules_with_keeper() {
+  auto rules = script_rules();
+  rules.on_deadline = [](const std::vector<row>& due, const key_rows&) {
+    return worker_request{.name = "keeper", .payload = bytes{due.front().name}};
+  };
+  return rules;
+}
+
+/// Runs the scripts with the date of the entry in place of its steady time.
+store_rules rules_with_dates() {
+  auto rules = script_rules();
+  rules.deadlines_are_dates = true;
+  rules.apply = [](entry next, entry_rows& rows) {
+    next.steady_time = std::chrono::milliseconds{next.time.milliseconds()};
+    return run_script(next, rows);
+  };
+  return rules;
+}
+
+/// Postpones each row by a second.
+worker_actor::behavior_type keeper(worker_actor::pointer self, const worker_context& here, int* tasks) {
+  return {[=](const worker_task& task) {
+    ++*tasks;
+    auto promise = self->make_response_promise<worker_answer>();
+    script postpone{put(std::string{task.payload.view()}, "postponed", 1s)};
+    ask(
+      self, here.log, propose{.type = "script", .payloads = encode(postpone), .key = task.key},
+      [=](const propose_result&) mutable { promise.deliver(worker_answer{}); },
+      [=](const caf::error& why) mutable { promise.deliver(why); });
+    return promise;
+  }};
+}
 
 /// Nodes with segment logs, of which one can be set back.
 struct nodes_with_files {
@@ -157,6 +191,41 @@ CAF_TEST(rows end on time after a split and a failover and a merge) {
   nodes.check_replicas();
 }
 
+CAF_TEST(a date stays through a split and a failover) {
+  script_cluster nodes{{}, rules_with_dates()};
+  nodes.pass(100s); // the new partition has another steady time
+  auto begin = nodes.now();
+  nodes.write(1, {put("low", "", 30s)});
+  nodes.write(key_hash_max, {put("high", "", 30s), put("middle", "", 60s), put("last", "", 120s)});
+  auto rows_at = [&](std::chrono::milliseconds time) {
+    nodes.pass(begin + time - nodes.now());
+    return nodes.list(one) + "| " + nodes.list(two);
+  };
+  CAF_REQUIRE(nodes.call(1, split_partition{one, any_key, two}));
+  CAF_CHECK_EQUAL(rows_at(29s), "low= | high= last= middle= ");
+  CAF_CHECK_EQUAL(rows_at(31s), "| last= middle= ");
+  nodes.crash(nodes.leader_of(two));
+  CAF_CHECK_EQUAL(rows_at(59s), "| last= middle= ");
+  CAF_CHECK_EQUAL(rows_at(61s), "| last= ");
+  nodes.start_all();
+  CAF_CHECK_EQUAL(rows_at(119s), "| last= ");
+  CAF_CHECK_EQUAL(rows_at(121s), "| ");
+  nodes.check_replicas();
+}
+
+CAF_TEST(dates end within a minute after the clock has jumped past them) {
+  script_cluster nodes{{}, rules_with_dates()};
+  nodes.write(1, {put("early", "", 30min)});
+  nodes.pass(1s);
+  auto clock = nodes.answer(nodes.leader_of(one), get_clock{});
+  auto later = clock.now();
+  later.time += std::uint64_t{std::chrono::milliseconds{50min}.count()} << hlc_timestamp::counter_bits;
+  CAF_REQUIRE(clock.advance(later).ok());
+  nodes.write(2, {put("next", "", 1s), put("distant", "", 30min)});
+  nodes.pass(62s);
+  CAF_CHECK_EQUAL(nodes.list(), "distant= ");
+}
+
 CAF_TEST(many due rows end soon and one that stays gets a finding) {
   script_cluster nodes;
   nodes.write(0, {put("bad", "refusing", 1s)});
@@ -174,6 +243,40 @@ CAF_TEST(many due rows end soon and one that stays gets a finding) {
   auto names_cause = [](const auto& each) { return contains(each.text, "rows of the store stay due"); };
   nodes.wait_until([&] { return std::ranges::any_of(nodes.answer(leader, get_diagnosis{}).findings, names_cause); },
                    "a finding names the rows");
+}
+
+CAF_TEST(a worker gets the due rows although it starts late and may postpone them again and again) {
+  auto tasks = 0;
+  script_cluster nodes{{}, rules_with_keeper()};
+  auto pass_without_problem = [&](int seconds) {
+    for (auto i = 0; i < 20 * seconds; ++i) {
+      nodes.pass(50ms);
+      for (const auto& each : nodes.answer(nodes.leader_of(one), get_diagnosis{}).findings)
+        CAF_REQUIRE(!contains(each.text, "stay due"));
+    }
+  };
+  nodes.write(77, {put("a", "", 1s)});
+  pass_without_problem(5);
+  for (auto number : nodes.up())
+    CAF_REQUIRE(spawn_on_leader(
+                  nodes.node(number), all_partitions,
+                  [&](caf::actor_system& in, const worker_context& here) { return in.spawn(keeper, here, &tasks); },
+                  "keeper")
+                  .ok());
+  pass_without_problem(35);
+  CAF_CHECK(tasks > 25 && tasks <= 35);
+  CAF_CHECK_EQUAL(nodes.list(), "a=postponed ");
+}
+
+CAF_TEST(a worker that never starts gets a finding) {
+  script_cluster nodes{{}, rules_with_keeper()};
+  nodes.write(77, {put("a", "", 1s)});
+  auto names_cause = [](const auto& each) {
+    return contains(each.text, "worker \"keeper\" of partition 1 is not registered");
+  };
+  nodes.wait_until(
+    [&] { return std::ranges::any_of(nodes.answer(nodes.leader_of(one), get_diagnosis{}).findings, names_cause); },
+    "a finding names the worker");
 }
 
 CAF_TEST(a merge of partitions without keys is rolled back and both go on) {

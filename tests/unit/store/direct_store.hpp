@@ -41,6 +41,17 @@ public:
     return std::string{at(id).handle(machine_query{id, bytes{prefix}, 1, {}, keys}).payload.view()};
   }
 
+  /// As `row_store::counts`.
+  row_counts counts(partition_id id = one) {
+    at(id);
+    return shared->partitions->counts(id);
+  }
+
+  /// As `row_store::read`.
+  void read(std::uint32_t key_hash, const std::function<void(const key_rows&)>& reader, partition_id id = one) const {
+    shared->partitions->read(shared->db, id, key_hash, reader);
+  }
+
   durable_state open(partition_id id = one, std::uint64_t cluster = 7) {
     return at(id).handle(get_durable_index{id, cluster});
   }

@@ -122,6 +122,7 @@ CAF_TEST(messages wait on a full disk and continue by themselves) {
   CAF_CHECK(count_rows(x.list(one)) == 1);
   auto written = x.send<applied>(numbered(2));
   CAF_CHECK(test::eventually([&] { return contains(x.list(one), "waits for space"); }));
+  x.store->read(one, request_key::of_hash(1), [](const key_rows& rows) { CAF_CHECK(rows.get("1") && !rows.get("2")); });
   plan->fails_from = UINT64_MAX;
   CAF_CHECK(imported.get().value().ok);
   CAF_CHECK(written.get().value().durable_index == log_index{1});

@@ -27,7 +27,7 @@ struct due_driver {
   row_storage::due_work look() {
     auto work = x.at().handle(row_storage::find_due{one, 1, keys, x.now, [this] { ++wakes; }});
     for (const auto& each : work.proposals)
-      x.apply(each.key.hash(), decode<script>(each.payloads.at(0)).value());
+      x.apply(std::get<propose>(each).key.hash(), decode<script>(std::get<propose>(each).payloads.at(0)).value());
     return work;
   }
 };
@@ -285,6 +285,51 @@ CAF_TEST(the space of removed values becomes free without further writes) {
   }
 }
 
+// -- reads of other threads -----------------------------------------------------------------------------------------
+
+CAF_TEST(a read sees entries that arrive meanwhile and throws when its rows are replaced) {
+  direct_store x;
+  auto read_nothing = [&] { x.read(1, [](const key_rows&) {}); };
+  CAF_CHECK(contains(thrown_by(read_nothing), "partition 1 is not open"));
+  const std::vector<std::function<void()>> replacements{
+    [&] {
+      x.at().handle(import_state{one, 1, log_index{x.last[one]}, 0, x.snapshot().data, true});
+    },
+    [&] { x.at().handle(drop_partition{one}); },
+  };
+  for (const auto& replace : replacements) {
+    x.apply(1, {put("a", "old")});
+    x.apply(2, {put("b", "of another key")});
+    x.read(1, [&](const key_rows& rows) {
+      CAF_CHECK(rows.get("a").value().value.view() == "old" && !rows.get("b"));
+      x.apply(1, {put("a", "new")});
+      CAF_CHECK(rows.get("a").value().value.view() == "new");
+      replace();
+      CAF_CHECK(contains(thrown_by([&] { return rows.get("a"); }), "has replaced the rows"));
+      CAF_CHECK(contains(thrown_by([&] { rows.scan({}, [](const row&) { return true; }); }), "has replaced the rows"));
+    });
+  }
+  CAF_CHECK(contains(thrown_by(read_nothing), "partition 1 is not open"));
+}
+
+CAF_TEST(a scan passes no deleted rows outside of its range) {
+  direct_store x;
+  script many, none;
+  for (auto i = 0; i < 2000; ++i) {
+    many.push_back(put((i % 2 == 0 ? "a" : "c") + std::to_string(i), ""));
+    none.push_back(erase(many.back().name));
+  }
+  many.push_back(put("b", ""));
+  x.apply(1, many);
+  x.apply(1, none);
+  rocksdb::get_perf_context()->Reset();
+  auto found = 0;
+  for (const auto& names : {name_range{"b"}, name_range{{}, "b", "c"}})
+    x.read(1, [&](const key_rows& rows) { rows.scan(names, [&](const row&) { return ++found > 0; }); });
+  CAF_CHECK_EQUAL(found, 2);
+  CAF_CHECK_EQUAL(rocksdb::get_perf_context()->internal_delete_skipped_count, 0u);
+}
+
 // -- deadlines ------------------------------------------------------------------------------------------------------
 
 CAF_TEST(a worker learns the next deadline and is woken only by an earlier one) {
@@ -324,7 +369,7 @@ CAF_TEST(due rows come in bounded steps and their deleted keys are not read agai
   auto steps = 0;
   for (auto work = worker.look(); work.next; work = worker.look(), ++steps) {
     for (const auto& each : work.proposals)
-      CAF_REQUIRE(decode<script>(each.payloads[0]).value().size() <= 256);
+      CAF_REQUIRE(decode<script>(std::get<propose>(each).payloads[0]).value().size() <= 256);
     CAF_REQUIRE(work.proposals.size() <= 128);
     x.now = *work.next;
   }
@@ -335,6 +380,46 @@ CAF_TEST(due rows come in bounded steps and their deleted keys are not read agai
     x.now = *work.next;
   CAF_CHECK(x.open().state_bytes == 1);
   CAF_CHECK(rocksdb::get_perf_context()->internal_delete_skipped_count < 10);
+}
+
+CAF_TEST(rows that end before the worker asks wake it only once for each distance of their deadlines) {
+  direct_store x;
+  due_driver worker{x};
+  auto next = worker.look().next;
+  for (; x.now < 2900ms; x.now += 10ms) {
+    auto wakes = worker.wakes;
+    x.apply(1, {put("brief", "", 1s)});
+    x.apply(1, {erase("brief")});
+    if (worker.wakes > wakes || (next && *next <= x.now))
+      next = worker.look().next;
+  }
+  CAF_CHECK_EQUAL(worker.wakes, 3);
+}
+
+CAF_TEST(a step passes a limited number of deleted deadlines and misses no row) {
+  constexpr int rows = 10'000;
+  direct_store x;
+  script many, none;
+  for (auto i = 0; i < rows; ++i) {
+    many.push_back(put(std::to_string(i), "", i * 1ms));
+    if (i % 4500 != 4499)
+      none.push_back(erase(many.back().name));
+  }
+  x.apply(1, many);
+  x.apply(1, none);
+  due_driver worker{x}; // of a new leader
+  x.now = 5s;
+  auto steps = 0;
+  for (auto next = std::optional{x.now}; next; ++steps) {
+    CAF_REQUIRE(steps < 30);
+    if (*next > x.now && x.now >= 5s && x.now < 8s) // it sleeps only when no row is due
+      CAF_REQUIRE(x.open().state_bytes == 36 && *next <= 8999ms + 1us);
+    x.now = std::max(x.now, *next);
+    rocksdb::get_perf_context()->Reset();
+    next = worker.look().next;
+    CAF_REQUIRE(rocksdb::get_perf_context()->internal_delete_skipped_count < rows / 2);
+  }
+  CAF_CHECK(x.open().state_bytes == 1);
 }
 
 CAF_TEST(rows that stay due get growing pauses and delay no others) {

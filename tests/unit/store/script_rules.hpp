@@ -63,10 +63,19 @@ inline bytes run_script(const entry& next, entry_rows& rows) {
   return bytes{std::move(said)};
 }
 
+/// The group of a row is its name up to a slash, with "!" if it is listed.
+inline std::string group_by_slash(std::string_view name, bool listed) {
+  auto slash = name.find('/');
+  if (name.starts_with("throwing/"))
+    throw std::runtime_error{"broken rule"};
+  return slash == std::string_view::npos ? std::string{} : std::string{name.substr(0, slash)} + (listed ? "!" : "");
+}
+
 /// A query has a prefix, and gets the listed rows.
 inline store_rules script_rules() {
   store_rules rules{"scripts"};
   rules.apply = run_script;
+  rules.group_of = group_by_slash;
   rules.query = [](const machine_query& asked, const partition_rows& rows) {
     std::string said;
     auto tell = [&](const row& found) {

@@ -34,6 +34,7 @@ public:
     auto opened = open_store(system, {folder(), least_memory, true, env_.get()}, rules_);
     if (!opened)
       return opened.error();
+    store = *opened;
     machine = machine_handle{*opened}.divisible;
     return done{};
   }
@@ -41,6 +42,7 @@ public:
   /// Releases the last handle, and returns when the database is closed.
   void end() {
     machine = nullptr;
+    store.reset();
     await_closed(folder());
   }
 
@@ -88,6 +90,7 @@ private:
 public:
   caf::actor_system system{config_};
   divisible_state_machine machine;
+  std::optional<row_store> store;
 };
 
 } // namespace store_test

@@ -6,6 +6,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/file_system.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <set>
 
@@ -208,6 +209,57 @@ CAF_TEST(a blocked partition holds a limited number of queries) {
   for (std::size_t i = 1; i < row_storage::waiting_messages_max; ++i)
     self->receive([](const machine_answer&) {});
   CAF_CHECK_EQUAL(x.list(one), "k= ");
+}
+
+CAF_TEST(a read and an entry never wait for each other) {
+  barrier gate;
+  threaded_store x{{}, rules_with(gate)};
+  CAF_REQUIRE(x.start().ok());
+  CAF_REQUIRE(x.ask<applied>(apply_entries{one, {entry_of(1, 1, {put("a/", ""), put("k", "first")})}}).ok());
+  gate.set_closed(true);
+  auto blocked = x.send<applied>(single(one, 2, 0));
+  CAF_CHECK(gate.holds(1));
+  CAF_CHECK((x.store->counts(one) == row_counts{{"a!", 1}}));
+  x.store->read(one, request_key::of_hash(1), [&](const key_rows& rows) {
+    rows.scan({"k"}, [&](const row& found) {
+      CAF_CHECK(found.value.view() == "first");
+      gate.set_closed(false);
+      CAF_CHECK(blocked.get().ok() && x.ask<applied>(single(one, 3, 1, "second")).ok());
+      return true;
+    });
+    CAF_CHECK(rows.get("k").value().value.view() == "second");
+  });
+  CAF_CHECK(contains(thrown_by([&] { x.store->read(one, {}, [](const key_rows&) {}); }), "has no key"));
+}
+
+CAF_TEST(a read beside entries and snapshots and removals and the end of the store sees its row or throws) {
+  threaded_store x;
+  CAF_REQUIRE(x.start().ok());
+  std::atomic<std::uint64_t> answered{0}, reads{0};
+  auto reader = std::async(std::launch::async, [&, store = *x.store] {
+    for (std::string error; !contains(error, "the store has closed"); std::this_thread::yield()) {
+      auto least = answered.load();
+      std::optional<row> found;
+      error = thrown_by(
+        [&] { store.read(one, request_key::of_hash(1), [&](const key_rows& rows) { found = rows.get("k"); }); });
+      if (error.empty() && least > 0 && (!found || std::stoull(std::string{found->value.view()}) < least))
+        return false;
+      reads += error.empty() ? 1 : 0;
+    }
+    return true;
+  });
+  for (std::uint64_t i = 1; i <= 30; ++i) {
+    CAF_CHECK(x.ask<applied>(single(one, i, 1, std::to_string(i))).ok());
+    answered = i;
+    auto all = x.ask<state_chunk>(export_state{one, 1, {}, {}, 1 << 20}).value().data;
+    CAF_CHECK(x.ask<import_result>(import_state{one, 1, log_index{i}, 0, all, true}).value().ok);
+  }
+  CAF_CHECK(test::eventually([&, before = reads.load()] { return reads > before; }));
+  caf::anon_send(x.machine, drop_partition{one});
+  CAF_CHECK(
+    test::eventually([&] { return !thrown_by([&] { x.store->read(one, "k", [](const key_rows&) {}); }).empty(); }));
+  caf::anon_send_exit(x.machine, caf::exit_reason::kill);
+  CAF_CHECK(reader.get());
 }
 
 CAF_TEST(the folder is private and a wrong one is refused with its name) {
