@@ -1,13 +1,13 @@
 # One library for each folder, in the order in which they may include each other (see README.md). CORES are free of CAF and
 # are compiled by themselves, so that their tests and the simulator need nothing else.
 kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
-  CORES common/address.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
+  CORES common/address.cpp common/application_report.cpp common/base64.cpp common/config.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/partition_map.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)
 target_link_libraries(kommander_common_core PRIVATE nlohmann_json::nlohmann_json)
 kommander_folder(caf USES common
-  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp)
+  ACTORS caf/caf_compat.cpp caf/caf_${kommander_caf}.cpp caf/call.cpp caf/fields.cpp caf/messages.cpp caf/relay.cpp)
 kommander_folder(raft USES common
   CORES raft/configuration.cpp raft/progress.cpp raft/quorum.cpp raft/raft_core.cpp
         raft/raft_core_configuration.cpp raft/raft_core_stalls.cpp raft/raft_core_election.cpp raft/raft_core_quarantine.cpp
@@ -56,16 +56,28 @@ kommander_folder(node USES coordinator client
 kommander_folder(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helpers.cpp node/replicas.cpp node/whereabouts.cpp
-         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp)
+         node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
+         node/reporter_actor.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
 kommander_folder(offline USES node COLD
   ACTORS offline/backup_files.cpp offline/backup_folder.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
-kommander_folder(keyed_state USES common
-  ACTORS keyed_state/keyed_state_actor.cpp keyed_state/pair_list.cpp keyed_state/state_file.cpp)
 kommander_folder(store USES common LINK RocksDB::rocksdb-shared
   ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_watch.cpp store/exports.cpp store/half.cpp
-         store/partition_store.cpp store/records.cpp store/row_changes.cpp store/store_actor.cpp)
+         store/open_partitions.cpp store/partition_store.cpp store/records.cpp store/row_changes.cpp store/size_histogram.cpp
+         store/store_actor.cpp)
+kommander_folder(durable USES common
+  ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_turn.cpp durable/round.cpp
+         durable/host_state.cpp durable/host_actor.cpp durable/runners.cpp durable/runtime.cpp)
+kommander_folder(durable_http USES common COLD
+  ACTORS durable/http.cpp durable/json.cpp)
+target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_json)
+kommander_folder(durable_access USES common
+  ACTORS durable/gateway_core.cpp durable/gateway_actor.cpp durable/spawn_durable.cpp)
+kommander_folder(durable_ops USES durable COLD
+  ACTORS durable/inspector_actor.cpp durable/questions.cpp durable/report.cpp durable/walks.cpp)
+kommander_folder(durable_kit USES common FOR_TESTS COLD
+  ACTORS durable/kit_cluster.cpp durable/kit_lone_actor.cpp)
 kommander_folder(cluster_for_tests USES node FOR_TESTS COLD
   ACTORS testing/cluster.cpp testing/machine_conformance.cpp caf/virtual_scheduler.cpp
          caf/virtual_time_${kommander_caf}.cpp)

@@ -15,10 +15,13 @@ endfunction()
 
 kommander_example(kommanderctl ctl/main.cpp ctl/options.cpp ctl/completion.cpp ctl/session.cpp ctl/survey.cpp
                   ctl/health.cpp ctl/output.cpp ctl/look.cpp ctl/top.cpp ctl/nodes.cpp ctl/change.cpp ctl/log.cpp
-                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/guard.cpp COLD
+                  ctl/recover.cpp ctl/backup.cpp ctl/web.cpp ctl/streams.cpp ctl/store.cpp ctl/lock.cpp ctl/guard.cpp
+                  ctl/actors.cpp COLD
                   LINK kommander_kv CLI11::CLI11 CppHttplib::CppHttplib nlohmann_json::nlohmann_json spdlog::spdlog)
 
 kommander_example(hello guide/1_hello.cpp COLD LINK kommander::testing)
+
+kommander_example(bank durable/bank.cpp COLD LINK kommander_allocator)
 
 # The replicated key-value store: a library, because programs and tests use it.
 add_library(kommander_kv STATIC kv/client.cpp kv/messages.cpp kv/rules.cpp kv/watch.cpp kv/http.cpp kv/json.cpp kv/openapi.cpp)

@@ -5,8 +5,9 @@
 #   sh examples/run.sh FILE     sends the lines of FILE
 #   sh examples/run.sh --stay   keeps the cluster running at the end, with its web page, until Ctrl-C
 #
-# A client sends the lines to three servers. Half way, SIGKILL ends the leader of partition 1. It starts again when
-# another node leads. At the end, all nodes must have the same entries, and each acknowledged line.
+# A bank in three processes loses one of them under load, and must keep its money.
+# Then a client sends the lines to three servers. Half way, SIGKILL ends the leader of partition 1. It starts again
+# when another node leads. At the end, all nodes must have the same entries, and each acknowledged line.
 # The last line is "N passed, N failed" and counts the checks. The exit status is 0 if none failed.
 set -u
 root=$(cd "$(dirname "$0")/.." && pwd) || exit 1
@@ -18,7 +19,7 @@ if [ "${1:-}" = --stay ]; then
   shift
 fi
 case ${1:-} in
-  --help | -h) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  --help | -h) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
   -*) die "Unknown option: $1 (sh examples/run.sh --help)" ;;
 esac
 [ $# -le 1 ] || die "Too many arguments: sh examples/run.sh FILE"
@@ -30,7 +31,7 @@ names="n1 n2 n3"
 
 install_packages
 configure release
-build release hello kv kommander-server replicate
+build release hello kv bank kommander-server replicate
 programs="$root/build/release/examples"
 
 scratch=$(mktemp -d) || exit 1
@@ -77,6 +78,22 @@ next_port() {
   port=$((port + 1))
   while grep -qi ":$(printf '%04X' "$port") " /proc/net/tcp /proc/net/tcp6 2>/dev/null; do
     port=$((port + 1))
+  done
+}
+
+# choose_ports <prefix>: makes a folder with the ports of each node, and sets `cluster` and `clients`.
+choose_ports() {
+  cluster=
+  clients=
+  for name in $names; do
+    mkdir "$scratch/$1$name"
+    next_port
+    cluster="$cluster${cluster:+,}$name@127.0.0.1:$port"
+    next_port
+    clients="$clients${clients:+,}$name@127.0.0.1:$port"
+    echo "$port" >"$scratch/$1$name/client-port"
+    next_port
+    echo "$port" >"$scratch/$1$name/http-port"
   done
 }
 
@@ -153,7 +170,61 @@ has_failed_over() {
   [ -n "$(failover_time)" ]
 }
 
+# -- the bank -------------------------------------------------------------------------------------------------------
+
+start_bank() {
+  "$programs/bank" --kommander.node-name="$1" --kommander.initial-members="$cluster" --kommander.data-dir="$scratch/bank-$1/data" \
+    --kommander.client-port="$(cat "$scratch/bank-$1/client-port")" --kommander.initial-partitions="$partitions" \
+    --kommander.heartbeat-interval=100ms --kommander.check-leader-interval=50ms \
+    --kommander.ping-interval=200ms --kommander.ping-timeout=100ms \
+    --kommander.start-election-timeout=400ms --kommander.end-election-timeout=800ms >>"$scratch/bank-$1/output" 2>&1 &
+  echo $! >"$scratch/bank-$1/pid"
+  pids="$pids $!"
+}
+
+# Prints the number of transfers that the client has reported.
+transfers() {
+  awk '/^[0-9]+ transfers$/ && $1 > most { most = $1 } END { print most + 0 }' "$scratch/bank-load"
+}
+
+has_transferred() {
+  [ "$(transfers)" -ge "$1" ]
+}
+
+banks_stop() {
+  for name in $names; do
+    [ "$name" = "$leader" ] || stops "bank-$name" || return 1
+  done
+}
+
+run_bank() {
+  choose_ports bank-
+  for name in $names; do
+    start_bank "$name"
+  done
+  : >"$scratch/bank-load"
+  "$programs/bank" --load="$(echo "$clients" | sed 's/n[0-9]@//g')" >>"$scratch/bank-load" 2>&1 &
+  load=$!
+  pids="$pids $load"
+  until_true 40 has_transferred 500 || die "The bank does not work: $(cat "$scratch/bank-load" "$scratch"/bank-*/output)"
+  sed -n 's/^before/    &/p' "$scratch/bank-load"
+  leader=$("$programs/replicate" --nodes "$clients" --leader-of 1) || die "Partition 1 has no leader."
+  kill -9 "$(pid_of "bank-$leader")"
+  wait "$(pid_of "bank-$leader")" 2>/dev/null
+  say "  killed $leader under load"
+  check "bank: the transfers continue" until_true 40 has_transferred $(($(transfers) + 1000))
+  kill -TERM "$load"
+  wait "$load"
+  result=$?
+  tail -n 2 "$scratch/bank-load" | sed 's/^/    /'
+  check "bank: the sum of money has not changed" [ "$result" -eq 0 ]
+  check "bank: the other nodes stop cleanly" banks_stop
+}
+
 # -- examples -------------------------------------------------------------------------------------------------------
+
+say "A bank of durable actors in three processes, and a client that transfers money:"
+run_bank
 
 says_hello() {
   "$programs/hello" >"$scratch/hello" && sed 's/^/    /' "$scratch/hello" && [ "$(grep -c 'world!' "$scratch/hello")" -eq 3 ]
@@ -185,18 +256,7 @@ total=$(wc -l <"$scratch/input")
 half=$((total / 2))
 [ "$total" -ge 1000 ] || die "The file has $total lines. At least 1000 are necessary, so that the leader ends before the last one."
 
-cluster=
-clients=
-for name in $names; do
-  mkdir "$scratch/$name"
-  next_port
-  cluster="$cluster${cluster:+,}$name@127.0.0.1:$port"
-  next_port
-  clients="$clients${clients:+,}$name@127.0.0.1:$port"
-  echo "$port" >"$scratch/$name/client-port"
-  next_port
-  echo "$port" >"$scratch/$name/http-port"
-done
+choose_ports ""
 for name in $names; do
   start_server "$name"
 done

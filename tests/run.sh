@@ -17,7 +17,7 @@ root=$(cd "$(dirname "$0")/.." && pwd) || exit 1
 . "$root/tests/support/counts.sh"
 
 # Suites with actors that run under the sanitizers: see sanitizers.md. The suites without actors run with --sanitize.
-sanitized_suites="cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk wal_scheduler process_crash process_split"
+sanitized_suites="cluster_threads cluster_call cluster_worker_threads application_threads store_threads store_disk durable_handles wal_scheduler process_crash process_split"
 raced_suites="$sanitized_suites log net_middleman net_link net_client net_secret net_tls_sockets process_members process_backup"
 
 usage() {

@@ -2,6 +2,7 @@
 #include <iomanip>
 #include <iostream>
 #include <map>
+#include <mutex>
 #include <set>
 #include <sstream>
 
@@ -11,6 +12,8 @@
 #include <caf/thread_owner.hpp>
 
 #include "actors/caf/caf_generation.hpp"
+#include "kommander/detail/caf/encoded_types.hpp"
+#include "kommander/messages.hpp"
 
 namespace kommander::cafx {
 
@@ -80,6 +83,18 @@ bool add_local_type(caf::type_id_t id, caf::detail::meta_object type) {
   prepare_type_table();
   caf::detail::set_global_meta_objects(id, caf::make_span(&type, 1));
   return true;
+}
+
+caf::type_id_t add_with_free_id(caf::detail::meta_object type) {
+  static std::mutex mutex; // a shared library may be loaded at any time
+  static auto id = caf::id_block::kommander_messages::begin;
+  std::lock_guard guard{mutex};
+  prepare_type_table();
+  do
+    --id;
+  while (caf::detail::global_meta_object_or_null(id) != nullptr);
+  add_local_type(id, type);
+  return id;
 }
 
 void refuse_unexpected_messages(caf::scheduled_actor& self) {
@@ -189,9 +204,12 @@ void publish_metrics(caf::actor_system& system, const std::string& node, const s
     for (const auto& [label, value] : found.labels)
       labels.emplace_back(label, value);
     auto name = found.name.substr(found.name.find('_') + 1);
-    auto* gauge = system.metrics().gauge_instance<double>("kommander", name, labels, help);
-    gauge->value(found.value);
-    present.insert(gauge);
+    try {
+      auto* gauge = system.metrics().gauge_instance<double>("kommander", name, labels, help);
+      gauge->value(found.value);
+      present.insert(gauge);
+    } catch (const std::runtime_error&) { // a figure of the application has had another label, which CAF keeps
+    }
   }
   // CAF cannot remove a sample, for example the lag of a follower after this node has stopped leading.
   auto reset_missing = [&]<class Value>(const auto* family, const auto* metric, const Value* value) {

@@ -80,7 +80,6 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
       to->set_value(std::move(why));
       self->quit();
     };
-    self->monitor(receiver);
     self->set_down_handler([end, lost](const caf::down_msg&) { end(lost); }); // CAF does not answer lost requests
     auto take = [end, answered, caller](cafx::message_content* answer, const caf::error& why) {
       if (std::lock_guard guard{caller->mutex}; answer != nullptr && !caller->has_left) {
@@ -90,6 +89,7 @@ failure send_and_wait(const caf::strong_actor_ptr& receiver, caf::message reques
       end(answer != nullptr ? failure{status::success, {}} : failure_of(why));
     };
     send_request(*self, receiver, request, take, limit);
+    self->monitor(receiver); // after the request, because a relay answers also after its end
   });
   if (!await_end(waiting, *receiver->home_system, limit, timeout)) {
     std::lock_guard guard{caller->mutex};

@@ -92,13 +92,18 @@ KOMMANDER_INSPECT_WITH(partition_status, (x.code), x.partition, x.role, x.term, 
                        x.compaction_stalled_for, x.stalled_for, x.voters, x.former_voters, x.log_bytes, x.state_bytes,
                        x.machine_version, x.reseeding, x.basis)
 KOMMANDER_INSPECT(stalled_work, x.kind, x.operation, x.partition, x.node, x.stalled_for, x.cause)
+KOMMANDER_INSPECT(figure_column, x.name, x.help)
+KOMMANDER_INSPECT(figure_row, x.key, x.values)
+KOMMANDER_INSPECT(figure_table, x.name, x.label, x.columns, x.rows)
+KOMMANDER_INSPECT(reported_problem, x.subject, x.text, x.remedy)
+KOMMANDER_INSPECT(application_report, x.tables, x.problems)
 KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
                        x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
                        x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors,
                        x.descriptors_max, x.certificate_seconds, x.certificate_seconds_left, x.disconnected,
                        x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage,
                        x.log_failure, x.worker_problems, x.machine_version, x.cluster_machine_version, x.room_bytes,
-                       x.blocked_resizes, x.machine_name)
+                       x.blocked_resizes, x.machine_name, x.application)
 KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
 KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.room_bytes)

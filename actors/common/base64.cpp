@@ -1,4 +1,4 @@
-#include "actors/common/base64.hpp"
+#include "kommander/detail/base64.hpp"
 
 #include <algorithm>
 #include <array>

@@ -32,6 +32,7 @@ constexpr std::string_view finding_names[] = {
   "operation_stalled",
   "compaction_stalled",
   "worker_failing",
+  "application_problem",
   "resize_blocked",
   "disk_near_limit",
   "sessions_near_limit",

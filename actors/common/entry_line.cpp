@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/common/base64.hpp"
+#include "kommander/detail/base64.hpp"
 
 namespace kommander {
 

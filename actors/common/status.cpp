@@ -52,6 +52,7 @@ status_row row_of(status code) noexcept {
     case status::term_changed: return {"term_changed", retry::never};
     case status::partly_applied: return {"partly_applied", retry::only_with_session};
     case status::unknown_fields: return {"unknown_fields", retry::see_reason};
+    case status::not_found: return {"not_found", retry::never};
   }
   return {"invalid", retry::only_with_session};
 }

@@ -45,8 +45,10 @@ public:
 private:
   using kind = std::tuple<finding_code, node_id, std::string>;
 
-  /// The loss of a further majority is news.
+  /// The loss of a further majority is news, and so is another subject of the application.
   static kind kind_of(const finding& x) {
+    if (x.code == finding_code::application_problem)
+      return {x.code, x.node, x.text.substr(0, x.text.find(": "))};
     return {x.code, x.node, x.code == finding_code::no_majority ? x.text : std::string{}};
   }
 

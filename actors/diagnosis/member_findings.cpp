@@ -114,6 +114,8 @@ void find_in_process(const std::string& name, node_id node, const node_status& s
   for (const auto& problem : status.worker_problems)
     out.add(worker_failing, node, problem.partition, "{has|have} a problem on " + name + ": " + sentence(problem.text),
             "Correct this cause in the application. The node starts a crashed worker again, after growing pauses.");
+  for (const auto& problem : status.application.problems)
+    out.add(application_problem, node, problem.subject + " on " + name + ": " + sentence(problem.text), problem.remedy);
   for (const auto& resize : status.blocked_resizes)
     out.add(resize_blocked, {}, resize.partition, sentence(resize.text), resize.remedy);
   for (const auto& work : status.stalled)

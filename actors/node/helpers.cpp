@@ -1,5 +1,6 @@
 #include "actors/node/helpers.hpp"
 
+#include "actors/common/log_metadata.hpp"
 #include "actors/node/partition_settings.hpp"
 #include "actors/replicated/map_fields.hpp"
 
@@ -152,6 +153,8 @@ void helper_actors::start_watchers() {
   feed = spawn_status_feed(node_.system(), node_.weak());
   supervisor = spawn_supervisor(node_.system(), {node_.weak(), node_.links->describe(node_.self.id), shares_.lines,
                                                  node_.config.proposal_timeout, node_.config.detached_wal_actors});
+  if (report_)
+    reporter = spawn_reporter(node_.system(), std::exchange(report_, nullptr), node_.config.detached_wal_actors);
   ticker_ = node_.system().spawn(ticker, tick_interval(node_.config),
                                  std::shared_ptr<const awake_partitions>{shares_.awake}, node_.weak());
 }
@@ -198,7 +201,7 @@ void helper_actors::end_services() {
     finder->stop();
   node_.routes->set_calls_receiver({});
   node_.routes->set_gossip_receiver({});
-  shut_down(founding_, member, coordinator, forwarder, caller, swim);
+  shut_down(founding_, member, coordinator, forwarder, caller, swim, std::exchange(reporter, nullptr));
 }
 
 void helper_actors::end_watchers() {

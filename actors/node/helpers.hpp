@@ -4,6 +4,7 @@
 #include "actors/coordinator/coordinator_actor.hpp"
 #include "actors/diagnosis/diagnosis_actor.hpp"
 #include "actors/node/replicas.hpp"
+#include "actors/node/reporter_actor.hpp"
 #include "actors/node/status_feed_actor.hpp"
 #include "actors/peers/forwarder_actor.hpp"
 
@@ -19,24 +20,27 @@ struct helper_handles {
   diagnosis_actor diagnosis;
   status_feed feed;
   supervisor_actor supervisor;
+  reporter_actor reporter; ///< Null without `raft_parts::report`, and during the stop.
   std::shared_ptr<finding_counts> findings = std::make_shared<finding_counts>(); ///< Written by `diagnosis`.
   std::map<node_id, std::string> founding_refusals;                              ///< See `founding_refused`.
 };
 
 class helper_actors : public helper_handles {
 public:
-  helper_actors(node_context& node, const log_actors& logs, const replica_shares& shares, discovery_ptr finder)
+  helper_actors(node_context& node, const log_actors& logs, const replica_shares& shares, discovery_ptr finder,
+                std::function<application_report()> report = {})
     : node_{node},
       logs_{logs},
       shares_{shares},
-      finder_{std::move(finder)} {}
+      finder_{std::move(finder)},
+      report_{std::move(report)} {}
 
   /// Starts the node caller and the forwarder.
   void start_caller();
   void start_founding();
   /// Starts the actors that need the members of the cluster.
   void start_services();
-  /// Starts the diagnosis, the feed of the status, the supervisor of workers, and the ticker.
+  /// Starts the diagnosis, the feed of the status, the supervisor of workers, the reporter, and the ticker.
   void start_watchers();
   /// Answers another first member of a cluster that may not exist yet.
   caf::result<founding_reply> on_founding_call(const founding_call& call);
@@ -62,7 +66,8 @@ private:
   const log_actors& logs_;
   const replica_shares& shares_;
   discovery_ptr finder_;
-  founding_actor founding_; ///< Null if the cluster exists.
+  std::function<application_report()> report_; ///< Until the start of the reporter.
+  founding_actor founding_;                    ///< Null if the cluster exists.
   ticker_actor ticker_;
   std::map<partition_id, worker_scope> scopes_; ///< Scopes that the supervisor knows.
   time_point diagnosed_at_ = node_.now();       ///< Time of the last `diagnosis_tick`.

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "actors/common/application_report.hpp"
+
 namespace kommander {
 
 namespace {
@@ -222,6 +224,19 @@ void write_links(sample_writer& out, const metric_sources& from) {
   each("kommander_link_dropped_messages_total", [](const link_status& link) { return link.dropped_messages; });
 }
 
+void write_application(std::string& out, const figure_table& table) {
+  for (std::size_t i = 0; i < table.columns.size(); ++i) {
+    auto name = metric_name_of(table, table.columns[i]);
+    std::string help;
+    for (auto c : table.columns[i].help.empty() ? "Figure of the application." : table.columns[i].help)
+      help.append(c == '\\' ? 2 : 1, c);
+    out +=
+      fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, help, name, name.ends_with("_total") ? "counter" : "gauge");
+    for (const auto& row : table.rows)
+      out += fmt::format("{}{{{}}} {}\n", name, label(table.label, row.key), row.values[i]);
+  }
+}
+
 } // namespace
 
 std::span<const metric_info> all_metrics() {
@@ -263,6 +278,8 @@ std::string metrics_text(const metric_sources& from) {
   out.add(from.dead, label("state", "dead"));
   out.add(from.read_only, label("state", "read_only"));
   write_links(out, from);
+  for (const auto& table : from.status.application.tables)
+    write_application(result, table);
   return result;
 }
 

@@ -25,7 +25,7 @@ public:
       record_{node_, logs_, parts.format, parts.used_machine_version},
       members_{node_, std::move(parts.net)},
       replicas_{node_, parts, logs_, shares_, leadership_, [this](const auto& x) { on_partition_failed(x); }},
-      helpers_{node_, logs_, shares_, std::move(parts.finder)} {}
+      helpers_{node_, logs_, shares_, std::move(parts.finder), std::move(parts.report)} {}
 
   const char* name() const override {
     return "kommander.raft";

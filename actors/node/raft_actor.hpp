@@ -66,7 +66,8 @@ struct node_parts : node_basics {
   std::uint8_t format = 1;                ///< Newest format in the log.
   std::uint32_t used_machine_version = 1; ///< Version of the state machine that the cluster uses, according to the log.
   std::vector<event_listener> listeners;
-  discovery_ptr finder; ///< Sends `contacts_found`; stopped by the node. May be null.
+  discovery_ptr finder;                       ///< Sends `contacts_found`; stopped by the node. May be null.
+  std::function<application_report()> report; ///< May be empty.
   std::shared_ptr<wal> log;
   std::shared_ptr<disk_gauge> gauge;                     ///< Measures the disks for `disk`.
   transport_ptr net;                                     ///< Running transport.

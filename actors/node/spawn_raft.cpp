@@ -423,6 +423,7 @@ result<node_parts> prepare(caf::actor_system& system, const raft_config& config,
   node.links->add_name(self->id, config.effective_node_name());
   node.finder = std::move(parts.discovery);
   node.listeners = std::move(parts.listeners);
+  node.report = std::move(parts.report);
   if (node.finder && parts.bootstrap.members.empty())
     parts.bootstrap.join = true; // new nodes that only find each other must not begin a cluster
   auto nodes = nodes_of(node.self, parts.bootstrap, node.finder != nullptr);
@@ -512,8 +513,7 @@ static result<done> read_members(const std::string& setting, std::string_view te
   return done{};
 }
 
-result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
-                              std::vector<event_listener> listeners) {
+result<raft_parts> usual_parts(raft_config& config) {
   if (!config.initial_members.empty() && !config.join.empty())
     return invalid_argument("join and initial_members are both set: use join only for an existing cluster");
   raft_parts parts;
@@ -522,7 +522,6 @@ result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, mac
     return folder.error();
   parts.wal = wal_by_name("auto", *folder);
   parts.transport = middleman_transport();
-  parts.listeners = std::move(listeners);
   parts.bootstrap.join = !config.join.empty();
   auto read = parts.bootstrap.join ? read_members("join", config.join, parts.bootstrap)
                                    : read_members("initial_members", config.initial_members, parts.bootstrap);
@@ -537,7 +536,16 @@ result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, mac
     if (config.host == raft_config{}.host)
       config.host = own->address.host;
   }
-  return spawn_raft(system, config, std::move(parts), std::move(machine));
+  return parts;
+}
+
+result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
+                              std::vector<event_listener> listeners) {
+  auto parts = usual_parts(config);
+  if (!parts)
+    return parts.error();
+  parts->listeners = std::move(listeners);
+  return spawn_raft(system, config, std::move(parts).value(), std::move(machine));
 }
 
 } // namespace kommander

@@ -198,10 +198,11 @@ void status_collector::ask_links(std::function<void(std::vector<link_status>&&)>
 }
 
 void status_collector::collect_status(const std::set<partition_id>& wanted, status_handler next) {
-  auto add = gather(wanted.size(), &partition_status::partition, [next, own = own_status()](auto&& partitions) mutable {
-    own.partitions = std::move(partitions);
-    next(std::move(own));
-  });
+  auto add =
+    gather(wanted.size(), &partition_status::partition, [this, next, own = own_status()](auto&& partitions) mutable {
+      own.partitions = std::move(partitions);
+      add_application(std::move(own), next);
+    });
   for (auto id : wanted)
     if (auto found = from_.running.find(id); found == from_.running.end())
       add(absent_status(id, from_.places.absence(id).reason));
@@ -209,6 +210,19 @@ void status_collector::collect_status(const std::set<partition_id>& wanted, stat
       node_.actor->request(found->second.actor, caf::infinite, get_partition_status{id})
         .then([add](partition_status& answer) { add(std::move(answer)); },
               [=, this](const caf::error&) { add(absent_status(id, "the partition has ended on this node")); });
+}
+
+void status_collector::add_application(node_status found, status_handler next) {
+  if (!from_.helpers.reporter)
+    return next(std::move(found));
+  auto result = std::make_shared<node_status>(std::move(found));
+  node_.actor->request(from_.helpers.reporter, caf::infinite, get_report{})
+    .then(
+      [=](made_report& answer) {
+        result->application = std::move(answer.content);
+        next(std::move(*result));
+      },
+      [=](const caf::error&) { next(std::move(*result)); });
 }
 
 /// Returns the status without partitions.

@@ -42,6 +42,7 @@ private:
   void add_stalled_work(node_status found, status_handler next);
   void ask_links(std::function<void(std::vector<link_status>&&)> next);
   void collect_status(const std::set<partition_id>& wanted, status_handler next);
+  void add_application(node_status found, status_handler next);
   node_status own_status();
   partition_status absent_status(partition_id id, const std::string& reason) const;
 

@@ -1,5 +1,7 @@
 #include "actors/node/status_encoding.hpp"
 
+#include <bit>
+
 #include "actors/peers/application_fields.hpp"
 #include "kommander/detail/encoding.hpp"
 
@@ -81,6 +83,35 @@ void fields(Codec& codec, worker_problem& problem) {
   codec(problem.partition, problem.text);
 }
 
+template <class Codec>
+void fields(Codec& codec, figure_column& column) {
+  codec(column.name, column.help);
+}
+
+template <class Codec>
+void fields(Codec& codec, figure_row& row) {
+  codec(row.key);
+  codec.list(row.values, application_report::columns_max, [&](double& value) {
+    auto bits = std::bit_cast<std::uint64_t>(value);
+    codec.fixed(bits);
+    value = std::bit_cast<double>(bits);
+  });
+}
+
+template <class Codec>
+void fields(Codec& codec, figure_table& table) {
+  codec(table.name, table.label);
+  codec.list(table.columns, application_report::columns_max);
+  codec.list(table.rows, application_report::rows_max);
+  for (const auto& row : table.rows)
+    codec.require(row.values.size() == table.columns.size());
+}
+
+template <class Codec>
+void fields(Codec& codec, reported_problem& problem) {
+  codec(problem.subject, problem.text, problem.remedy);
+}
+
 /// Encodes a number that may be negative.
 template <class Codec>
 void signed_number(Codec& codec, std::int64_t& number) {
@@ -108,6 +139,8 @@ void fields(Codec& codec, node_status& node) {
   codec(node.disk_bytes, node.disk_free_bytes, node.disk_full, node.disk_shortage, node.log_failure);
   codec(node.room_bytes);
   codec.list(node.blocked_resizes);
+  codec.list(node.application.tables, application_report::tables_max);
+  codec.list(node.application.problems);
 }
 
 bytes encode(const node_status& what) {

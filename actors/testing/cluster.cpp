@@ -387,13 +387,16 @@ result<raft_actor> cluster::start(node_number number) {
     caf::anon_send_exit(inner.plain, caf::exit_reason::kill);
     return invalid_argument(
       "the state machine is a detached actor, but its thread does not follow virtual time: spawn it "
-      "without caf::detached, or set keyed_state_options::detached to false");
+      "without caf::detached");
   }
   own.lines = std::make_shared<delivered>(delivered{{}, {}, own.lines->results});
   auto machine = record(*system, own.lines, std::exchange(inner, {}));
   own.exporter = machine.full.address();
   own.divider = machine.divisible.address();
-  auto started = spawn_raft(*system, config_of(number), parts_of(number), machine);
+  auto parts = parts_of(number);
+  if (options_.complete)
+    options_.complete(parts, number);
+  auto started = spawn_raft(*system, config_of(number), std::move(parts), machine);
   if (!started)
     return started;
   own.handle = *started;
@@ -719,7 +722,7 @@ std::string cluster::state_difference(partition_id partition) {
       continue;
     auto state = export_of<full_state_machine>(
       *this, own.exporter, partition, export_state{partition, kit_session, replica->applied, {}, kit_part_bytes});
-    if (!state) // a `keyed_state` without a folder gives no snapshots, but moves its keys
+    if (!state) // a state machine in memory may give no snapshots, but move its keys
       state = keys_of(*this, own.divider, partition, {});
     if (!state)
       continue;

@@ -350,8 +350,8 @@ void only_the_keys_of_a_range_move(const fixture& with) {
     one.ask<applied>(one.machine().divisible, drop_range{what, first, ++source_index});
   };
   move({key_hash_max, key_hash_max});
-  expect(one.state(second) == empty, "`save` or `export_range` copies keys outside of the range that moves");
-  expect(one.state() == before, "`forget` or `drop_range` deletes keys outside of the range that has moved");
+  expect(one.state(second) == empty, "`export_range` copies keys outside of the range that moves");
+  expect(one.state() == before, "`drop_range` deletes keys outside of the range that has moved");
   move({key_hash_max / 2, key_hash_max - 1});
   move({0, key_hash_max / 2 - 1});
   expect(one.state(second) == before,

@@ -14,6 +14,14 @@ void watch_values(const options& line);
 void run_transaction(const options& line);
 void run_with_lock(const options& line);
 
+// Durable actors: actors.cpp
+void show_actor_types(const options& line);
+void list_actor_names(const options& line);
+void show_actor_state(const options& line);
+void list_actor_problems(const options& line);
+void retry_actor_problems(const options& line);
+void delete_actor_problems(const options& line);
+
 // The state of the cluster: look.cpp, top.cpp
 void show_status(const options& line);
 void show_members(const options& line);

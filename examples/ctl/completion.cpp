@@ -24,7 +24,10 @@ std::string bash_completion(const CLI::App& app) {
       continue;
     names += (names.empty() ? "" : " ") + command->get_name();
     auto takes_member = command->get_option_no_throw("NODE") != nullptr && command->get_name() != "recover";
-    cases += "    " + command->get_name() + ") words=\"" + options_of(*command) + " $common\"; "
+    auto words = options_of(*command);
+    for (const auto* inner : command->get_subcommands([](const CLI::App*) { return true; }))
+      words += " " + inner->get_name() + " " + options_of(*inner);
+    cases += "    " + command->get_name() + ") words=\"" + words + " $common\"; "
              + (takes_member ? "members=yes ;;\n" : ";;\n");
   }
   return R"(_kommanderctl() {

@@ -4,6 +4,7 @@
 #include "survey.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <iostream>
 
 namespace ctl {
@@ -156,6 +157,55 @@ table operations_table(const survey& seen) {
   return result;
 }
 
+/// Returns the figures of the application, with the sums over the members that answer.
+std::vector<figure_table> figures_of(const survey& seen) {
+  std::vector<figure_table> sum;
+  for (const auto& node : seen.nodes)
+    add_figures(sum, node.status.application.tables);
+  return sum;
+}
+
+std::string title_of(std::string name) {
+  if (constexpr std::string_view counter = "_total"; name.ends_with(counter))
+    name.resize(name.size() - counter.size());
+  for (auto& c : name)
+    c = c == '_' ? ' ' : static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return name;
+}
+
+/// Returns the keys, and the columns from `first` to before `end`.
+table figures_table(const figure_table& figures, std::size_t first, std::size_t end) {
+  table result{{{title_of(figures.label), figures.label}}, {}};
+  for (auto i = first; i < end; ++i)
+    result.columns.push_back({title_of(figures.columns[i].name), figures.columns[i].name, true});
+  for (const auto& row : figures.rows) {
+    auto& cells = result.rows.emplace_back(1, value{row.key});
+    for (auto i = first; i < end; ++i)
+      cells.push_back(value::real(row.values[i]));
+  }
+  return result;
+}
+
+value figures_json(const survey& seen) {
+  members all;
+  for (const auto& figures : figures_of(seen))
+    all.emplace_back(figures.name, figures_table(figures, 0, figures.columns.size()).json());
+  return value::object(all);
+}
+
+/// A wide table continues below, so that no number is cut.
+void write_figures(screen& out, const figure_table& figures) {
+  constexpr std::size_t titles_width = 62, number_width = 8;
+  out.heading("Figures of \"" + figures.name + "\"");
+  for (std::size_t first = 0, end = 0; first < figures.columns.size(); first = end) {
+    for (std::size_t width = 0; end < figures.columns.size(); ++end)
+      if (width += std::max(title_of(figures.columns[end].name).size(), number_width) + 2;
+          width > titles_width && end > first)
+        break;
+    out.write(figures_table(figures, first, end));
+  }
+}
+
 /// Returns all partitions, those in trouble first.
 std::vector<const partition_view*> sorted(const survey& seen) {
   std::vector<const partition_view*> result;
@@ -207,6 +257,7 @@ void show_status(const options& line) {
                            {"members", members_table(seen).json()},
                            {"partitions", partitions_table(seen, partitions).json()},
                            {"operations", operations.json()},
+                           {"figures", figures_json(seen)},
                            {"findings", findings_json(cluster, seen.findings)}});
   write_summary(out, seen);
   write_findings(out, seen.findings);
@@ -215,6 +266,9 @@ void show_status(const options& line) {
   out.write("All members read format " + std::to_string(seen.map.format) + " of messages and logs.");
   if (!version_column(seen).title.empty())
     out.write("The cluster uses version " + std::to_string(seen.map.machine_version) + " of the state machine.");
+  for (const auto& figures : figures_of(seen))
+    if (!figures.rows.empty())
+      write_figures(out, figures);
   std::erase_if(partitions, [](const partition_view* x) { return condition_of(*x).colour() == tone::good; });
   auto hidden = partitions.size() - std::min(partitions.size(), troubled_max);
   partitions.resize(partitions.size() - hidden);

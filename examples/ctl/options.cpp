@@ -18,6 +18,7 @@ using namespace kommander;
 namespace {
 
 constexpr const char* using_keys = "Use the key-value store";
+constexpr const char* using_actors = "Inspect durable actors";
 constexpr const char* seeing = "See the cluster";
 constexpr const char* moving = "Move leaders, change members";
 constexpr const char* changing = "Change partitions";
@@ -132,6 +133,7 @@ public:
     declare_keys();
     declare_prefixes();
     declare_lock();
+    declare_actors();
     declare_look();
     declare_nodes();
     declare_map();
@@ -141,21 +143,32 @@ public:
     declare_recovery();
     add(for_shell, "completion", "Print the completion for bash", nullptr);
     add("", "names", "Print the names of the members", show_names);
+    complete_options(app_);
+  }
+
+private:
+  static void complete_options(CLI::App& parent) {
     // CLI11 would read -1 as the largest number.
     CLI::Validator not_negative{
       [](const std::string& x) { return x.starts_with('-') ? x + " is negative" : std::string{}; }, ""};
-    for (auto* command : app_.get_subcommands({}))
+    for (auto* command : parent.get_subcommands({})) {
       for (auto* option : command->get_options()) {
         if (option->get_type_name().find("UINT") != std::string::npos)
           option->check(not_negative);
         if (option->get_positional())
           option->type_name(""); // the name says enough
       }
+      complete_options(*command);
+    }
   }
 
-private:
   CLI::App& add(const char* group, const char* name, const char* text, void (*run)(const options&)) {
-    auto* command = app_.add_subcommand(name, text);
+    return add_to(app_, group, name, text, run);
+  }
+
+  CLI::App& add_to(CLI::App& parent, const char* group, const char* name, const char* text,
+                   void (*run)(const options&)) {
+    auto* command = parent.add_subcommand(name, text);
     command->group(group)->fallthrough()->callback([this, run] { out_.run = run; });
     command->footer("Options of all commands: kommanderctl --help");
     return *command;
@@ -274,6 +287,35 @@ Options of all commands: kommanderctl --help)");
     locking.footer("COMMAND gets the fencing token in KOMMANDER_LOCK_TOKEN, and gives the exit status.\n"
                    "If the lease is not renewed in time, COMMAND is ended, and the exit status is 3.\n"
                    "Options of all commands: kommanderctl --help");
+  }
+
+  void declare_actors() {
+    auto& actor = add(using_actors, "actor", "List and show actors; retry or delete dead letters", nullptr);
+    actor.callback(nullptr)->require_subcommand(1); // its callback would run last
+    auto add_command = [&](const char* name, const char* text, void (*run)(const options&)) {
+      return &add_to(actor, "Commands", name, text, run);
+    };
+    CLI::Validator not_empty{[](const std::string& x) { return x.empty() ? "the text is empty" : std::string{}; }, ""};
+    auto& wanted = out_.actors;
+    add_command("types", "Count the actors, timers and problems of each type", show_actor_types);
+    auto* listing = add_command("list", "Print the names of the actors of a type", list_actor_names);
+    auto* showing = add_command("show", "Print the state of an actor. Exit status 1: it has none", show_actor_state);
+    for (auto* command : {listing, showing})
+      command->add_option("TYPE", wanted.type, "Type, from: kommanderctl actor types")->required()->check(not_empty);
+    listing->add_option("--after", wanted.name, "Begin after this name")->option_text("NAME");
+    showing->add_option("NAME", wanted.name, "Name of the actor")->required()->check(not_empty);
+    auto* problems = add_command("problems", "List dead letters, failing effects, and what waits", list_actor_problems);
+    problems->add_option("TYPE", wanted.type, "Type of the senders (default: all types)");
+    problems->add_option("--kind", wanted.kind, "dead_letter, failing_effect, waiting_message or waiting_timer")
+      ->check(CLI::IsMember({"dead_letter", "failing_effect", "waiting_message", "waiting_timer"}))
+      ->option_text("KIND");
+    for (auto* command : {listing, problems})
+      command->add_option("--count", out_.lines, "End after this number of items")->option_text("NUMBER");
+    for (auto* command : {add_command("retry", "Repeat messages, timers or effects now", retry_actor_problems),
+                          add_command("delete", "Remove messages, timers or effects for good", delete_actor_problems)})
+      command->add_option("ID", wanted.problems, "Ids, from: kommanderctl actor problems")
+        ->required()
+        ->check(not_empty);
   }
 
   void declare_look() {

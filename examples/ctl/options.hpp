@@ -26,6 +26,14 @@ struct key_options {
   std::vector<std::string> command;                  ///< Lock: the program and its arguments.
 };
 
+/// Options of the commands for durable actors.
+struct actor_options {
+  std::string type;                  ///< Empty: all types.
+  std::string name;                  ///< Show: the actor. List: the name after which the list begins.
+  std::string kind;                  ///< Kind of the problems. Empty: all kinds.
+  std::vector<std::string> problems; ///< Ids to retry or to delete.
+};
+
 /// Options and arguments of all commands. A command uses those that it declares.
 struct options {
   access where;
@@ -70,6 +78,7 @@ struct options {
   std::string http_token_file;
   bool force = false;
   key_options store;
+  actor_options actors;
 
   void (*run)(const options&) = nullptr; ///< The command. Throws `ending` unless it succeeds.
 };

@@ -4,9 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
 #include <cstring>
+#include <iomanip>
 #include <iostream>
+#include <sstream>
 
 namespace ctl {
 
@@ -64,6 +67,16 @@ std::vector<std::size_t> widths_of(const table& content, std::size_t width) {
 value::value(std::string_view text, tone colour) : text_{text}, json_(text), colour_{colour} {
   std::ranges::replace_if(
     text_, [](unsigned char c) { return c < 0x20 || c == 0x7f; }, ' '); // a table has single lines
+}
+
+value value::real(double x) {
+  value result;
+  std::ostringstream text;
+  auto is_whole = x == std::floor(x) && std::abs(x) < 1e18;
+  text << std::fixed << std::setprecision(is_whole ? 0 : 3) << x;
+  result.text_ = text.str();
+  result.json_ = is_whole ? nlohmann::ordered_json(static_cast<std::int64_t>(x)) : nlohmann::ordered_json(x);
+  return result;
 }
 
 value value::array(const std::vector<value>& elements) {

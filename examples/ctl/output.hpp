@@ -43,6 +43,8 @@ public:
     // nop
   }
 
+  /// A table shows up to three decimals.
+  static value real(double x);
   static value array(const std::vector<value>& elements);
   static value object(const std::vector<std::pair<std::string, value>>& members);
 

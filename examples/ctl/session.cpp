@@ -77,6 +77,8 @@ bool session::has_left(const endpoint& where, const raft_actor& node) {
   if (left)
     learn(*seen);
   std::lock_guard lock{guard_};
+  if (seen)
+    reached_[seen->self.id] = where;
   return left_[where] = left;
 }
 
@@ -126,6 +128,8 @@ result<raft_actor> session::node(node_id id) {
     std::lock_guard lock{guard_};
     if (const auto* member = members_.roster.find(id))
       where = member->client;
+    if (auto found = reached_.find(id); where.port == 0 && found != reached_.end())
+      where = found->second;
   }
   if (where.port == 0)
     return failure{status::errored,

@@ -109,6 +109,8 @@ private:
   std::map<kommander::endpoint, kommander::raft_actor> connections_;
   std::vector<kommander::endpoint> known_;   ///< Client ports, the preferred one first.
   std::map<kommander::endpoint, bool> left_; ///< Results of `has_left`.
+  /// Client ports that have answered. The roster has them only some time after the start of a node.
+  std::map<kommander::node_id, kommander::endpoint> reached_;
   kommander::membership members_;
 };
 

@@ -45,6 +45,24 @@ std::string reason_in(const std::string& body) {
   return content.is_object() && content.contains("reason") ? content["reason"].get<std::string>() : body;
 }
 
+httplib::Headers headers_with(const std::string& token) {
+  httplib::Headers headers;
+  if (!token.empty())
+    headers.emplace("Authorization", "Bearer " + token);
+  return headers;
+}
+
+web_answer answer_in(const httplib::Result& found) {
+  if (!found)
+    return {0, "the connection failed: " + to_string(found.error()), {}, 0, 0};
+  web_answer answer{
+    found->status, {}, found->body, number_of(*found, "Kommander-Index"), number_of(*found, "Kommander-Time")};
+  answer.content.erase(0, answer.content.find_first_not_of('\n')); // signs of life during a long request
+  if (!answer.ok())
+    answer.reason = reason_in(found->body);
+  return answer;
+}
+
 } // namespace
 
 web_node::web_node(session& cluster, const options& line, const member_info& node, std::chrono::seconds silence_max)
@@ -77,18 +95,13 @@ web_node::~web_node() = default;
 web_node::web_node(web_node&&) noexcept = default;
 
 web_answer web_node::get(const std::string& path) {
-  httplib::Headers headers;
-  if (!token_.empty())
-    headers.emplace("Authorization", "Bearer " + token_);
-  auto found = client_->Get(path, headers);
-  if (!found)
-    return {0, "the connection failed: " + to_string(found.error()), {}, 0, 0};
-  web_answer answer{
-    found->status, {}, found->body, number_of(*found, "Kommander-Index"), number_of(*found, "Kommander-Time")};
-  answer.content.erase(0, answer.content.find_first_not_of('\n')); // signs of life during a long request
-  if (!answer.ok())
-    answer.reason = reason_in(found->body);
-  return answer;
+  return answer_in(client_->Get(path, headers_with(token_)));
+}
+
+web_answer web_node::change(const std::string& method, const std::string& path) {
+  auto headers = headers_with(token_);
+  return answer_in(method == "DELETE" ? client_->Delete(path, headers)
+                                      : client_->Post(path, headers, "", "application/json"));
 }
 
 web_answer web_node::download(const std::string& path, const std::string& file) {
@@ -113,9 +126,7 @@ web_answer web_node::read_lines(const std::string& path, const std::function<boo
 }
 
 web_answer web_node::stream(const std::string& path, const std::function<bool(std::string_view)>& take) {
-  httplib::Headers headers;
-  if (!token_.empty())
-    headers.emplace("Authorization", "Bearer " + token_);
+  auto headers = headers_with(token_);
   web_answer answer;
   std::string refusal;
   auto begun = [&](const httplib::Response& head) {

@@ -41,6 +41,9 @@ public:
 
   web_answer get(const std::string& path);
 
+  /// Sends a request without a body. `method`: "POST" or "DELETE".
+  web_answer change(const std::string& method, const std::string& path);
+
   /// Writes the content to a file, which is complete only after success.
   web_answer download(const std::string& path, const std::string& file);
 

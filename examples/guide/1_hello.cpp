@@ -3,6 +3,7 @@
 #include <kommander/testing/in_process_network.hpp>
 
 #include <iostream>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -16,13 +17,16 @@ struct app_config : caf::actor_system_config {
   }
 };
 
-/// Keeps the sentences by their type, which is also their key.
-struct journal : keyed_map {
-  bytes apply(const entry& next) override {
-    values[next.type] += "  " + std::string{next.payload.view()} + "\n";
-    return {};
-  }
-};
+/// Keeps the sentences in memory, and answers each query with all of them.
+state_machine::behavior_type journal() {
+  auto text = std::make_shared<std::string>();
+  return {
+    [text](const apply_entries& committed) {
+      return apply_each(committed, [&](const entry& next) { *text += "  " + std::string{next.payload.view()} + "\n"; });
+    },
+    [text](const machine_query&) { return machine_answer{bytes{*text}}; },
+  };
+}
 
 } // namespace
 
@@ -38,7 +42,7 @@ int main() {
     auto settings = raft_config::quick();
     settings.node_name = name;
     settings.log_level = "warn";
-    auto machine = spawn_keyed_state<journal>(system);
+    auto machine = system.spawn(journal);
     auto node = spawn_raft(system, settings, {memory_wal(), in_process_transport(network), members}, machine);
     if (!node) {
       std::cerr << node.error().message << '\n';
@@ -52,7 +56,7 @@ int main() {
       std::cerr << said.error().message << '\n';
   for (const auto& node : nodes) {
     auto name = call(node, get_status{});
-    auto has = call(node, query{.payload = bytes{"said"}, .policy = read_policy::follower, .key = "said"});
+    auto has = call(node, query{.policy = read_policy::follower, .key = "said"});
     if (name && has)
       std::cout << name->self.name << " has\n" << has->answer.view();
   }

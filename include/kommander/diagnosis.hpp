@@ -164,6 +164,50 @@ struct worker_problem {
   std::string text; ///< Name of the worker and the cause, for example `worker "mail" has crashed: …`.
 };
 
+/// One kind of figure in a `figure_table`.
+struct figure_column {
+  std::string name;      ///< End of the metric's name. With the ending `_total` it is a counter, otherwise a gauge.
+  std::string help = {}; ///< Meaning, for the metrics and the page.
+};
+
+struct figure_row {
+  std::string key;            ///< Value of the table's label: UTF-8, and unique in its table.
+  std::vector<double> values; ///< One finite number for each column.
+};
+
+/// Figures of the application on one node. Each is the metric `kommander_app_<name>_<column>{<label>="<key>"}`. The tool and the page show the
+/// sum over all nodes. Names have 1 to 64 letters, digits and underscores, and begin with a letter.
+struct figure_table {
+  std::string name;  ///< Part of the metrics' names, for example "shop".
+  std::string label; ///< Meaning of the rows' keys, for example "region". Not "node".
+  std::vector<figure_column> columns;
+  std::vector<figure_row> rows = {};
+};
+
+/// Becomes a finding with the code `application_problem`.
+struct reported_problem {
+  std::string subject; ///< Few words that stay the same while the problem lasts, for example "Unpaid orders".
+  std::string text;    ///< The figures and the cause, for the user.
+  std::string remedy;  ///< The next step, for the user.
+};
+
+/// What the application adds to the status, the metrics and the diagnosis of its node; see `raft_parts::report`. The node
+/// leaves out what is invalid or above a limit, and reports that as a problem. It cuts longer texts.
+struct application_report {
+  static constexpr std::size_t tables_max = 8;
+  static constexpr std::size_t columns_max = 16;    ///< For each table.
+  static constexpr std::size_t rows_max = 256;      ///< For all tables together.
+  static constexpr std::size_t key_bytes_max = 255; ///< For the key of a row.
+  static constexpr std::size_t problems_max = 32;
+  static constexpr std::size_t text_bytes_max = 1024; ///< For each help, subject, text and remedy.
+
+  std::vector<figure_table> tables = {};
+  std::vector<reported_problem> problems = {};
+};
+
+/// Adds the figures of one node to `sum`, by the names of tables, rows and columns. The rows then ascend by their keys.
+void add_figures(std::vector<figure_table>& sum, const std::vector<figure_table>& more);
+
 struct node_status {
   node_info self; ///< This node with its actual port.
   std::string cluster_id;
@@ -206,6 +250,7 @@ struct node_status {
   std::uint64_t room_bytes = UINT64_MAX;
   std::vector<blocked_resize> blocked_resizes = {}; ///< At most 64. Only the leader of partition 0 reports them.
   std::string machine_name = {};                    ///< `machine_handle::name` of this node's state machine.
+  application_report application = {};              ///< Result of `raft_parts::report`.
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
@@ -236,6 +281,7 @@ enum class finding_code : std::uint8_t {
   operation_stalled,      ///< A change of partitions, replicas or members has not advanced for 30 s.
   compaction_stalled,     ///< A due compaction has not advanced for 30 s.
   worker_failing,         ///< A worker of the application has crashed, does not start, or does not answer.
+  application_problem,    ///< The application reports a problem; see `raft_parts::report`.
   resize_blocked,         ///< An automatic split or merge is due, and does not take place.
   disk_near_limit,        ///< 80 % of a disk are used.
   sessions_near_limit,    ///< 80 % of a partition's sessions are in use.

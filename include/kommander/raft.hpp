@@ -166,6 +166,10 @@ struct raft_parts {
   discovery_ptr discovery = {};
   std::vector<event_listener> listeners = {}; ///< Subscribed before the node starts, so they miss no event.
   std::vector<http_route> http_routes = {};   ///< Routes of the application. Unused without the setting `http_port`.
+  /// Returns figures and problems of the application, for the status, the metrics and the diagnosis (include/reference/own-figures.md).
+  /// The node calls it for these requests and every 5 s, on a thread of its own, and releases it at its stop. An exception, or no
+  /// result within 1 s, becomes a finding. Empty: the application reports nothing.
+  std::function<application_report()> report = {};
 };
 
 /// Starts a node. The log and the port are open when it returns. An error names the invalid setting, data directory or
@@ -179,9 +183,12 @@ result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& conf
 result<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& config, raft_parts parts,
                               state_machine_factory machines);
 
-/// The same with the usual parts: a log in `log_folder_of(data_dir)`, the transport over TCP, and the members in the settings
-/// `initial_members` or `join`. The node's own entry there gives its address, unless `host` and `port` are set.
-/// `listeners`, for example from `listen`, are subscribed before the node starts.
+/// Returns the usual parts: a log in `log_folder_of(data_dir)`, the transport over TCP, and the members in the settings
+/// `initial_members` or `join`. The node's own entry there gives `host` and `port` in `config`, unless these are set. It opens
+/// nothing. An error names the invalid setting.
+result<raft_parts> usual_parts(raft_config& config);
+
+/// Starts a node with `usual_parts`. `listeners`, for example from `listen`, are subscribed before the node starts.
 result<raft_actor> spawn_raft(caf::actor_system& system, raft_config config, machine_handle machine,
                               std::vector<event_listener> listeners = {});
 

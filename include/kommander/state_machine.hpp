@@ -32,7 +32,7 @@ struct apply_entries {
   std::uint32_t version = 1;
 };
 
-/// Thrown within `apply_each` or by `keyed_state::apply` to refuse an entry, before it has changed anything. The caller of
+/// Thrown within `apply_each` or by `store_rules::apply` to refuse an entry, before it has changed anything. The caller of
 /// the proposal gets `status::refused` with this text, and every other node refuses the entry as well.
 struct refused : std::runtime_error {
   using std::runtime_error::runtime_error;

@@ -63,6 +63,8 @@ enum class status : std::uint8_t {
   partly_applied = 49,
   /// `decode` has found a field or an alternative that this release of the application does not know. Keep the data.
   unknown_fields = 57,
+  /// The durable actor, or the problem of one, does not exist. Nothing has changed.
+  not_found = 58,
 };
 
 /// Outcome for the proposed entry.

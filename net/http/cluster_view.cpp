@@ -136,12 +136,16 @@ std::pair<cluster_sample, json> describe_cluster(const page_facts& facts) {
   auto operations = json::array();
   for (const auto& operation : facts.map.operations)
     operations.push_back(to_json(operation));
+  std::vector<figure_table> figures;
+  for (const auto& [node, status] : facts.statuses)
+    add_figures(figures, status.application.tables);
   json result{{"node", member_names{facts.members.roster}(facts.members.self.id)},
               {"replication_factor", facts.map.replication_factor},
               {"findings", to_json(facts.judged.findings, member_names{facts.members.roster})},
               {"members", std::move(members)},
               {"partitions", columns_of(facts, partitions)},
-              {"operations", std::move(operations)}};
+              {"operations", std::move(operations)},
+              {"figures", to_json(figures)}};
   return {sample_of(partitions), std::move(result)};
 }
 

@@ -11,6 +11,7 @@ int http_status_of(status code) noexcept {
     case status::unauthorized: return 403;
     case status::unknown_partition:
     case status::member_not_found:
+    case status::not_found:
     case status::proposal_not_found: return 404;
     case status::result_lost: return 410;
     case status::payload_too_large: return 413;
@@ -26,11 +27,13 @@ int http_status_of(status code) noexcept {
     case status::session_expired:
     case status::term_changed:
     case status::partly_applied:
+    case status::unknown_fields:
     case status::drain_in_progress: return 409;
     case status::node_is_not_leader:
     case status::leader_in_old_term:
     case status::transfer_in_progress:
     case status::not_hosted:
+    case status::no_worker:
     case status::restore_in_progress:
     case status::proposal_queue_full:
     case status::stopping: return 503;

@@ -252,7 +252,8 @@ const route_table::row& route_table::find(request_head& head) const {
         head.request.path = std::move(*values);
         return each;
       }
-      others += (others.empty() ? "" : ", ") + method;
+      if (others.find(method) == std::string::npos) // several routes may match
+        others += (others.empty() ? "" : ", ") + method;
     }
   if (!others.empty())
     throw problem{405, status::invalid_argument, path + " needs the method " + others, 0, others};

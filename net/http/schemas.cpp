@@ -36,11 +36,15 @@ constexpr std::pair<std::string_view, std::string_view> schema_table[] = {
               "compaction_stalled_for_ms:number load:Load peers:[Peer]"},
   {"SilentReplica", "node:text failure:text"},
   {"StalledWork", "kind:text operation:number partition:number node:text? stalled_for_ms:number cause:text"},
-  {"Status", "node:text? address:text cluster_id:text machine_version:number machine_name:text "
-             "cluster_machine_version:number maintenance:flag disconnected:[text] refusals:[text] superseded:flag "
-             "stalled:[StalledWork] syncs:number group_writes:number writes:number disk_bytes:number "
-             "disk_free_bytes:number disk_full:flag disk_shortage:text log_failure:text queued_entries:number "
-             "queued_bytes:number wal_queue_entries:number wal_queue_bytes:number partitions:[Replica]"},
+  {"FigureColumn", "name:text help:text"},
+  {"FigureRow", "key:text values:[real]"},
+  {"FigureTable", "name:text label:text columns:[FigureColumn] rows:[FigureRow]"},
+  {"Status",
+   "node:text? address:text cluster_id:text machine_version:number machine_name:text "
+   "cluster_machine_version:number maintenance:flag disconnected:[text] refusals:[text] superseded:flag "
+   "stalled:[StalledWork] syncs:number group_writes:number writes:number disk_bytes:number "
+   "disk_free_bytes:number disk_full:flag disk_shortage:text log_failure:text queued_entries:number "
+   "queued_bytes:number wal_queue_entries:number wal_queue_bytes:number figures:[FigureTable] partitions:[Replica]"},
   {"Preference", "node?:text zone?:text"},
   {"Event", "time_ms:number text:text"},
   {"Partition", "id:number state:text range?:[number]? generation?:number replication_factor?:number "
@@ -53,7 +57,7 @@ constexpr std::pair<std::string_view, std::string_view> schema_table[] = {
   {"Columns",
    "id:[number] leader:[number] health:[number] lag:[number] rate:[number] p99_us:[number] state_bytes:[number]"},
   {"Cluster", "node:text? replication_factor:number findings:[Finding] members:[Member] partitions:Columns "
-              "operations:[Operation] interval_ms:number history:[[number]] administration:flag"},
+              "operations:[Operation] figures:[FigureTable] interval_ms:number history:[[number]] administration:flag"},
 };
 
 json schema_of_object(std::string_view notation) {

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cstring>
 
-#include "actors/common/base64.hpp"
+#include "kommander/detail/base64.hpp"
 
 namespace kommander::net {
 
@@ -224,6 +224,20 @@ json to_json(const partition_status& from, const member_names& names) {
           {"peers", std::move(peers)}};
 }
 
+json to_json(const std::vector<figure_table>& from) {
+  auto tables = json::array();
+  for (const auto& table : from) {
+    auto columns = json::array(), rows = json::array();
+    for (const auto& column : table.columns)
+      columns.push_back({{"name", column.name}, {"help", column.help}});
+    for (const auto& row : table.rows)
+      rows.push_back({{"key", row.key}, {"values", row.values}});
+    tables.push_back(
+      {{"name", table.name}, {"label", table.label}, {"columns", std::move(columns)}, {"rows", std::move(rows)}});
+  }
+  return tables;
+}
+
 json to_json(const node_status& from, const member_names& names) {
   auto partitions = json::array();
   for (const auto& partition : from.partitions)
@@ -262,6 +276,7 @@ json to_json(const node_status& from, const member_names& names) {
           {"queued_bytes", from.queued_bytes},
           {"wal_queue_entries", from.wal_queue_entries},
           {"wal_queue_bytes", from.wal_queue_bytes},
+          {"figures", to_json(from.application.tables)},
           {"partitions", std::move(partitions)}};
 }
 

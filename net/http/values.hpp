@@ -41,6 +41,7 @@ private:
 void sort_by_name(cluster_roster& roster);
 
 json to_json(const partition_status& from, const member_names& names);
+json to_json(const std::vector<figure_table>& from);
 json to_json(const node_status& from, const member_names& names);
 json to_json(const leader_preference& from, const member_names& names); ///< Null: none.
 json to_json(const partition_info& from, const member_names& names);

@@ -18,10 +18,10 @@ using std::chrono::steady_clock;
 /// together.
 constexpr auto calm = 90s;
 
-using leaders = std::vector<std::int64_t>;
+using leader_counts = std::vector<std::int64_t>;
 
-leaders count_leaders(nodes_together& cluster) {
-  leaders result;
+leader_counts count_leaders(nodes_together& cluster) {
+  leader_counts result;
   for (const auto& node : cluster.nodes()) {
     auto status = cluster.status_of(node);
     result.push_back(
@@ -30,7 +30,7 @@ leaders count_leaders(nodes_together& cluster) {
   return result;
 }
 
-std::int64_t spread(const leaders& x) {
+std::int64_t spread(const leader_counts& x) {
   return *std::ranges::max_element(x) - *std::ranges::min_element(x);
 }
 
@@ -38,7 +38,8 @@ double seconds_between(steady_clock::time_point x, steady_clock::time_point y) {
   return std::chrono::duration<double>{y - x}.count();
 }
 
-void print(std::uint32_t partitions, const leaders& before, const leaders& after, double until_half, double until_end) {
+void print(std::uint32_t partitions, const leader_counts& before, const leader_counts& after, double until_half,
+           double until_end) {
   json_line line;
   line.add("bench", "balance").add("partitions", partitions);
   for (std::size_t i = 0; i < before.size(); ++i)

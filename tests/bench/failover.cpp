@@ -18,8 +18,8 @@ namespace {
 using namespace std::chrono_literals;
 using clock = std::chrono::steady_clock;
 
-struct client_config : caf::actor_system_config {
-  client_config() {
+struct client_system_config : caf::actor_system_config {
+  client_system_config() {
     load<caf::io::middleman>();
     kommander::setup(*this);
   }
@@ -101,7 +101,7 @@ private:
 } // namespace
 
 int run_failover(bench_options options) {
-  client_config config;
+  client_system_config config;
   caf::actor_system system{config};
   options.ports = {free_port(), free_port(), free_port()};
   cluster nodes{system, options};

@@ -22,10 +22,6 @@ using std::chrono::steady_clock;
 constexpr std::size_t nodes = 3;
 constexpr auto patience = 10min;
 
-double seconds_since(steady_clock::time_point x) {
-  return std::chrono::duration<double>{steady_clock::now() - x}.count();
-}
-
 struct memory_use {
   double resident = 0;
   double allocated = 0; ///< Bytes allocated by malloc. Its free memory is excluded.

@@ -13,11 +13,7 @@ namespace {
 using std::chrono::steady_clock;
 
 constexpr std::size_t payloads_a_proposal = 100;
-constexpr std::size_t in_flight = 256;
-
-double seconds_since(steady_clock::time_point x) {
-  return std::chrono::duration<double>{steady_clock::now() - x}.count();
-}
+constexpr std::size_t round_proposals = 256;
 
 /// Returns the leader of each partition, from 1.
 std::vector<raft_actor> leaders_of(nodes_together& cluster, std::uint32_t partitions) {
@@ -43,7 +39,7 @@ void fill(nodes_together& cluster, const bench_options& options, std::uint32_t p
   for (std::uint64_t committed = 0; committed < options.entries;) {
     auto missing = (options.entries - committed + payloads_a_proposal - 1) / payloads_a_proposal;
     std::vector<decltype(propose_next())> round;
-    while (round.size() < std::min<std::uint64_t>(missing, in_flight))
+    while (round.size() < std::min<std::uint64_t>(missing, round_proposals))
       round.push_back(propose_next());
     auto before = committed;
     for (auto& x : round)

@@ -11,6 +11,7 @@
 #include "tests/bench/cases.hpp"
 #include "tests/bench/cluster.hpp"
 #include "tests/bench/disk.hpp"
+#include "tests/bench/durable.hpp"
 #include "tests/bench/failover.hpp"
 #include "tests/bench/fairness.hpp"
 #include "tests/bench/flood.hpp"
@@ -208,9 +209,9 @@ void declare(CLI::App& app, bench_options& options) {
   app
     .add_option("--mode", options.mode,
                 "processes, cases, in-process, idle, failover, fairness, flood, memory, restore, routing, split, join, "
-                "balance, growth or move")
+                "balance, growth, move or durable")
     ->check(CLI::IsMember({"processes", "cases", "in-process", "idle", "failover", "fairness", "flood", "memory",
-                           "restore", "routing", "split", "join", "balance", "growth", "move"}))
+                           "restore", "routing", "split", "join", "balance", "growth", "move", "durable"}))
     ->capture_default_str();
   app.add_option("--directory", options.directory, "where the logs go; a fresh temporary folder by default");
   app
@@ -234,6 +235,9 @@ void declare(CLI::App& app, bench_options& options) {
     ->check(CLI::PositiveNumber);
   app.add_option("--megabytes", options.megabytes, "with growth and move: size of all values")
     ->check(CLI::PositiveNumber);
+  app.add_option("--row", options.rows, "with durable: only these; by default all but many")
+    ->check(CLI::IsMember(durable_row_names()));
+  app.add_option("--actors", options.actors, "with durable: actors of the row many")->check(CLI::PositiveNumber);
   app.add_option("--replication-factor", options.replication_factor, "with growth: replicas of each partition");
   app.add_option("--threads", options.threads, "scheduler threads of each node; the nodes share this machine")
     ->check(CLI::PositiveNumber);
@@ -264,6 +268,14 @@ bool uses_store(const bench_options& options) {
 void check_mode(const CLI::App& app, bench_options& options) {
   if (uses_store(options) && app.count("--payload") == 0)
     options.payloads = {growth::plan{}.value_bytes};
+  if (options.mode == "durable" && app.count("--partitions") == 0)
+    options.partitions = {4};
+  for (const auto* name : {"--row", "--actors"})
+    if (app.count(name) > 0 && options.mode != "durable")
+      throw CLI::ValidationError{name, "only durable actors use it; add --mode durable"};
+  for (const auto* name : {"--in-flight", "--batch", "--log", "--forward", "--secret", "--tls"})
+    if (app.count(name) > 0 && options.mode == "durable" && options.node == 0)
+      throw CLI::ValidationError{name, "each row has its own load and settings; remove this option or --mode durable"};
   for (const auto* name : {"--case", "--baseline"})
     if (app.count(name) > 0 && options.mode != "cases")
       throw CLI::ValidationError{name, "only the named cases use it; add --mode cases"};
@@ -274,7 +286,7 @@ void check_mode(const CLI::App& app, bench_options& options) {
 
 int run(bench_options options) {
   if (options.node != 0)
-    return run_node(options);
+    return options.mode == "durable" ? run_durable_node(options) : run_node(options);
   if (options.floods)
     return run_flooder(options);
   auto own_directory = options.directory.empty();
@@ -284,6 +296,7 @@ int run(bench_options options) {
     make_certificates(options);
   auto code = options.mode == "failover"   ? run_failover(options)
               : options.mode == "cases"    ? run_cases(options)
+              : options.mode == "durable"  ? run_durable(options)
               : options.mode == "idle"     ? run_idle(options)
               : options.mode == "join"     ? run_join(options)
               : options.mode == "balance"  ? run_balance(options)

@@ -30,7 +30,7 @@ state_machine::behavior_type counter(state_machine::pointer, bool holds) {
 }
 
 void set_timing(raft_config& config, const bench_options& options) {
-  if (options.mode == "failover") {
+  if (options.mode == "failover" || (options.mode == "durable" && options.client_port != 0)) {
     config.heartbeat_interval = 100ms;
     config.start_election_timeout = 400ms;
     config.ping_interval = 200ms;

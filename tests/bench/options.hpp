@@ -8,7 +8,7 @@
 namespace kommander::bench {
 
 struct bench_options {
-  /// processes, cases, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join, balance, growth or move.
+  /// processes, cases, in-process, failover, idle, fairness, flood, memory, restore, routing, split, join, balance, growth, move or durable.
   std::string mode = "processes";
   std::string directory; ///< Directory of the logs. Empty: a new folder in the system's temporary one.
   std::string log =
@@ -38,6 +38,8 @@ struct bench_options {
   std::uint32_t flood_rate = 1000; ///< Bad connections per second, with `flood`.
   bool forwards = false;           ///< True if the second node leads, and the loaded node forwards the proposals to it.
   bool compacts = false; ///< True if state machines report their entries as durable, so that logs are compacted.
+  std::vector<std::string> rows;    ///< Rows to measure, with `durable`. Empty: all but `many`.
+  std::uint64_t actors = 5'000'000; ///< Number of durable actors in the row `many`, and the maximum in the others.
 
   // Internal options, for nodes that the benchmark starts.
   std::uint32_t node = 0;

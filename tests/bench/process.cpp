@@ -33,4 +33,13 @@ double resident_bytes(pid_t process) {
   return resident * static_cast<double>(::sysconf(_SC_PAGESIZE));
 }
 
+double peak_resident_bytes(pid_t process) {
+  std::ifstream file{"/proc/" + std::to_string(process) + "/status"};
+  double kibibytes = 0;
+  for (std::string word; file >> word;)
+    if (word == "VmHWM:")
+      file >> kibibytes;
+  return kibibytes * 1024;
+}
+
 } // namespace kommander::bench

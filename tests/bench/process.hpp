@@ -24,4 +24,7 @@ double cpu_seconds(pid_t process);
 /// Returns the resident memory in bytes. 0: the process has ended.
 double resident_bytes(pid_t process);
 
+/// Returns the highest resident memory so far, in bytes. 0: the process has ended.
+double peak_resident_bytes(pid_t process);
+
 } // namespace kommander::bench

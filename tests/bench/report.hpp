@@ -1,6 +1,7 @@
 /// Results, as one JSON object per line.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -22,6 +23,10 @@ public:
 private:
   std::vector<std::pair<std::string, std::variant<std::string, std::int64_t, double>>> fields_;
 };
+
+inline double seconds_since(std::chrono::steady_clock::time_point begin) {
+  return std::chrono::duration<double>{std::chrono::steady_clock::now() - begin}.count();
+}
 
 /// Returns the value at quantile `q` in [0, 1] of unsorted samples. 0: no samples. Reorders the samples.
 double quantile(std::vector<double>& samples, double q);

@@ -17,10 +17,6 @@ namespace {
 
 using clock = std::chrono::steady_clock;
 
-double seconds_since(clock::time_point begin) {
-  return std::chrono::duration<double>(clock::now() - begin).count();
-}
-
 /// Writes entries as a leader would have written and committed them.
 result<done> fill(const wal_factory& factory, std::uint64_t entries, std::size_t payload_bytes) {
   constexpr std::uint64_t entries_a_write = 2000;
@@ -53,7 +49,7 @@ struct counted {
   std::promise<void> finished;
 };
 
-state_machine::behavior_type counter(state_machine::pointer, std::shared_ptr<counted> to, std::uint64_t until) {
+state_machine::behavior_type count_until(state_machine::pointer, std::shared_ptr<counted> to, std::uint64_t until) {
   auto count = [=](const std::vector<entry>& entries) {
     if (to->entries.fetch_add(entries.size()) + entries.size() == until)
       to->finished.set_value();
@@ -77,7 +73,7 @@ void stop_node(caf::actor_system& system, const raft_actor& node) {
 /// The benchmark measures a restart, so the node must have run before.
 result<done> run_once(caf::actor_system& system, const raft_config& config, const wal_factory& log) {
   auto unused = std::make_shared<counted>();
-  auto node = spawn_raft(system, config, parts_with(log), machine_handle{system.spawn(counter, unused, 1)});
+  auto node = spawn_raft(system, config, parts_with(log), machine_handle{system.spawn(count_until, unused, 1)});
   if (!node)
     return node.error();
   caf::scoped_actor self{system};
@@ -104,7 +100,7 @@ bool measure(const bench_options& options, std::size_t payload, std::uint32_t ru
   auto finished = seen->finished.get_future();
   auto begin = clock::now();
   auto node =
-    spawn_raft(system, config.raft, parts_with(log), machine_handle{system.spawn(counter, seen, options.entries)});
+    spawn_raft(system, config.raft, parts_with(log), machine_handle{system.spawn(count_until, seen, options.entries)});
   if (!node.ok())
     return complain(node.error()), false;
   auto opened = seconds_since(begin);

@@ -35,7 +35,7 @@ struct answering_cluster : cluster_test::test_cluster {
   }
 
   static machine_handle make(caf::actor_system& home, std::size_t) {
-    return spawn_keyed_state<answering_list>(home, {.detached = false});
+    return test::spawn_map<answering_list>(home, {.detached = false});
   }
 
   /// Returns the leader, and a node that forwards.

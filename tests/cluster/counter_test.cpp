@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <random>
 
-#include "actors/keyed_state/state_file.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
 #include "tests/support/counter.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/seeds.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
@@ -67,9 +67,9 @@ public:
       work(5);
       crash_at_once();
       for (std::size_t number = 1; number <= 3; ++number)
-        if (auto stored = read_state_file(file_of(number, nodes_.p)).value()) {
+        if (auto stored = test::saved_map::read(file_of(number, nodes_.p))) {
           stored->results = {stored->index};
-          nodes_.require(write_state_file(file_of(number, nodes_.p), *stored).ok(), "the file is written");
+          stored->write(file_of(number, nodes_.p));
         }
       nodes_.start_all();
     }
@@ -99,7 +99,7 @@ private:
       reached_.snapshots += partition && !opened.insert(partition).second ? 1 : 0;
       return std::make_unique<test::counters>();
     };
-    return spawn_keyed_state(
+    return test::spawn_map(
       system, make, {.folder = directory_ / std::to_string(number), .save_every = save_every_, .detached = false});
   }
 
@@ -200,7 +200,7 @@ private:
 
   void crash_all() {
     auto replica = nodes_.answer(1, get_partition_status{nodes_.p});
-    auto stored = read_state_file(file_of(1, nodes_.p)).value();
+    auto stored = test::saved_map::read(file_of(1, nodes_.p));
     reached_.files_ahead += stored && stored->index > replica.kept ? 1 : 0;
     work(1);
     crash_at_once();

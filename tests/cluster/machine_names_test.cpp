@@ -1,6 +1,7 @@
 /// Nodes and logs of state machines with different names.
 #include "kommander/kommander.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/ports.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
@@ -12,14 +13,14 @@ using namespace kommander;
 
 namespace {
 
-struct counts_nothing : keyed_map {
+struct counts_nothing : test::map_rules {
   bytes apply(const entry&) override {
     return {};
   }
 };
 
 machine_handle machine_named(caf::actor_system& system, const std::string& name) {
-  machine_handle machine{spawn_keyed_state<counts_nothing>(system)};
+  machine_handle machine{test::spawn_map<counts_nothing>(system)};
   machine.name = name;
   return machine;
 }

@@ -16,7 +16,7 @@ namespace {
 constexpr partition_id p{1};
 
 /// An entry with the type "key" and the payload "value" sets the value. A query names a key.
-struct registers : keyed_map {
+struct registers : test::map_rules {
   bytes apply(const entry& next) override {
     values[next.type] = next.payload.view();
     return {};
@@ -24,7 +24,7 @@ struct registers : keyed_map {
 };
 
 machine_handle make_registers(caf::actor_system& system, std::size_t) {
-  return spawn_keyed_state<registers>(system, {.folder = {}, .save_every = 1, .detached = false});
+  return test::spawn_map<registers>(system, {.folder = {}, .save_every = 1, .detached = false});
 }
 
 class asking_clients {

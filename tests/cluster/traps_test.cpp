@@ -8,6 +8,7 @@
 
 #include "kommander/testing/machine_conformance.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
@@ -21,7 +22,7 @@ namespace {
 constexpr partition_id one{1};
 
 /// The type of an entry is an article, and the payload a change of its pieces. Answers with the rest.
-struct stock : keyed_map {
+struct stock : test::map_rules {
   bytes apply(const entry& next) override {
     auto has = values.contains(next.type) ? std::stoi(values[next.type]) : 0;
     auto rest = has + std::stoi(std::string{next.payload.view()});
@@ -37,7 +38,7 @@ std::string unique_text() {
   return std::to_string(++calls);
 }
 
-struct random_data : keyed_map {
+struct random_data : test::map_rules {
   bytes apply(const entry& next) override {
     values[next.type] = unique_text();
     return {};
@@ -59,20 +60,30 @@ struct numbered_orders : stock {
   }
 };
 
-/// Is right, but saves its keys in another order on each node.
+/// Is right, but exports its keys in another order on each node.
 struct any_order : stock {
   explicit any_order(bool reversed) : is_reversed{reversed} {}
 
-  void save(const key_set& keys, const writer& put) const override {
-    std::vector<std::pair<std::string, std::string>> all{values.begin(), values.end()};
+  test::text_pairs pairs_in(hash_range keys) const override {
+    auto all = stock::pairs_in(keys);
     if (is_reversed)
       std::ranges::reverse(all);
-    for (const auto& [key, value] : all)
-      if (keys.contains(key))
-        put(key, value);
+    return all;
   }
 
   bool is_reversed;
+};
+
+struct forgets_all : stock {
+  void forget(hash_range) override {
+    values.clear();
+  }
+};
+
+struct exports_all : stock {
+  test::text_pairs pairs_in(hash_range) const override {
+    return stock::pairs_in({});
+  }
 };
 
 /// Stores its count and skips the entries in it, although it is no `full_state_machine`.
@@ -102,7 +113,7 @@ struct shop : test_cluster {
   explicit shop(const std::string& folder = {})
     : test_cluster{[folder](caf::actor_system& home, std::size_t number) {
         auto own = folder.empty() ? folder : folder + "/" + std::to_string(number);
-        return spawn_keyed_state<State>(home, {.folder = own, .save_every = 10, .detached = false});
+        return test::spawn_map<State>(home, {.folder = own, .save_every = 10, .detached = false});
       }} {
     start_all();
   }
@@ -111,6 +122,14 @@ struct shop : test_cluster {
     return std::string{call(1, query{.payload = bytes{article}, .key = article})->answer.view()};
   }
 };
+
+/// Returns state machines that write their files after each entry.
+testing::machine_maker saving_stock(const test::temporary_directory& directory) {
+  return [&directory](caf::actor_system& system, std::size_t number) {
+    return test::spawn_map<stock>(system,
+                                  {.folder = directory / std::to_string(number), .save_every = 1, .detached = false});
+  };
+}
 
 /// Returns the complaint of the test kit.
 std::string complaint_of(testing::cluster& nodes) {
@@ -145,7 +164,7 @@ template <class State>
 std::string violations_of(bool has_keys = true) {
   test::temporary_directory directory{true};
   auto start = [&](caf::actor_system& home, std::size_t number) {
-    return spawn_keyed_state<State>(home, {.folder = directory / ("data/" + std::to_string(number)), .save_every = 10});
+    return test::spawn_map<State>(home, {.folder = directory / ("data/" + std::to_string(number)), .save_every = 10});
   };
   return violations_of(
     start, [&] { std::filesystem::remove_all(directory / "data"); }, has_keys);
@@ -259,6 +278,52 @@ CAF_TEST(an entry that changes another key is found) {
   CAF_CHECK(contains(complaint_of(x), "An entry may change only the data of its own key"));
 }
 
+CAF_TEST(the conformance cases find a state machine that ignores the range of keys) {
+  CAF_CHECK_EQUAL(violations_of<forgets_all>(), "`drop_range` deletes keys outside of the range that has moved");
+  CAF_CHECK(violations_of<exports_all>().starts_with("`export_range` copies keys outside of the range that moves"));
+}
+
+// -- old data -------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a merge leaves no data of the ended partition) {
+  test::temporary_directory directory{true};
+  test_cluster x{saving_stock(directory), {.partitions = 2}};
+  x.start_all();
+  for (auto upper : {false, true}) {
+    auto key = key_that(upper, "apples");
+    x.propose_surely(key, key, "1");
+  }
+  x.check_replicas();
+  auto has_file = [&](std::size_t number) {
+    return std::filesystem::exists(directory / std::to_string(number) + "/partition-2");
+  };
+  CAF_REQUIRE(std::ranges::all_of(x.up(), has_file));
+  CAF_REQUIRE(x.call(1, merge_partitions{one, partition_id{2}}));
+  x.wait_until([&] { return std::ranges::none_of(x.up(), has_file); }, "no node keeps data of the ended partition");
+}
+
+CAF_TEST(a new cluster refuses the data of another one) {
+  test::temporary_directory directory{true};
+  testing::cluster_options options{.nodes = 1}; // its cluster has a random id
+  {
+    testing::cluster old{saving_stock(directory), options};
+    old.start_all();
+    old.propose_surely("apples", "apples", "1");
+  }
+  testing::cluster fresh{saving_stock(directory), options};
+  fresh.start_all();
+  std::string why;
+  fresh.wait_until(
+    [&] {
+      why = fresh.await(fresh.ask<partition_status>(fresh.node(1), get_partition_status{one})).failure;
+      return !why.empty();
+    },
+    "the partition refuses the data");
+  CAF_CHECK(contains(why, "the state machine has data of cluster"));
+  auto sold = fresh.call(1, change_of("apples", 1));
+  CAF_CHECK(!sold && contains(sold.error().message, "data of cluster"));
+}
+
 // -- replicas that differ -------------------------------------------------------------------------------------------
 
 CAF_TEST(replicas with different states are found) {
@@ -281,7 +346,7 @@ CAF_TEST(equal states are equal in any order of their export) {
   test::temporary_directory directory{true};
   test_cluster x{[&](caf::actor_system& system, std::size_t number) {
     auto make = [=](partition_id) { return std::make_unique<any_order>(number == 2); };
-    return spawn_keyed_state(system, make, {.folder = directory / std::to_string(number), .detached = false});
+    return test::spawn_map(system, make, {.folder = directory / std::to_string(number), .detached = false});
   }};
   x.start_all();
   for (const auto* article : {"apples", "pears"})
@@ -290,8 +355,8 @@ CAF_TEST(equal states are equal in any order of their export) {
 }
 
 CAF_TEST(the test kit refuses a detached state machine) {
-  test_cluster x{[](caf::actor_system& system, std::size_t) { return spawn_keyed_state<stock>(system); }};
+  test_cluster x{[](caf::actor_system& system, std::size_t) { return test::spawn_map<stock>(system); }};
   auto started = x.start(1);
   CAF_REQUIRE(!started);
-  CAF_CHECK(contains(started.error().message, "keyed_state_options::detached"));
+  CAF_CHECK(contains(started.error().message, "without caf::detached"));
 }

@@ -1,6 +1,7 @@
 /// Versions of the state machine in the cards that nodes show on their connections.
 #include "kommander/kommander.hpp"
 #include "tests/support/eventually.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/ports.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
@@ -12,7 +13,7 @@ using namespace kommander;
 
 namespace {
 
-struct tells_version : keyed_map {
+struct tells_version : test::map_rules {
   bytes apply(const entry&) override {
     return bytes{std::to_string(version_in_effect)};
   }
@@ -22,7 +23,7 @@ struct versioned_node {
   versioned_node(const std::string& name, std::uint32_t version, raft_config settings) {
     settings.node_name = name;
     settings.data_dir = files / "log";
-    node = spawn_raft(system, settings, machine_handle{spawn_keyed_state<tells_version>(system), version}).value();
+    node = spawn_raft(system, settings, machine_handle{test::spawn_map<tells_version>(system), version}).value();
   }
 
   ~versioned_node() {

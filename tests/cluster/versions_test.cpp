@@ -4,6 +4,7 @@
 
 #include "kommander/kommander.hpp"
 #include "tests/cluster/test.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/temporary_directory.hpp"
 
 using namespace cluster_test;
@@ -11,7 +12,7 @@ using namespace cluster_test;
 namespace {
 
 /// Notes the version of each entry under its type. A query also tells its own version.
-struct version_notes : keyed_map {
+struct version_notes : test::map_rules {
   explicit version_notes(std::uint32_t own) : newest{own} {}
 
   bytes apply(const entry& next) override {
@@ -20,7 +21,7 @@ struct version_notes : keyed_map {
   }
 
   bytes query(const bytes& key) override {
-    return bytes{std::string{keyed_map::query(key).view()} + " at " + std::to_string(version_in_effect)};
+    return bytes{std::string{map_rules::query(key).view()} + " at " + std::to_string(version_in_effect)};
   }
 
   std::uint32_t newest;
@@ -34,7 +35,7 @@ struct releases {
               auto own = versions.at(number - 1);
               auto make = [own](partition_id) { return std::make_unique<version_notes>(own); };
               auto path = folder.empty() ? folder : folder + "/" + std::to_string(number);
-              return machine_handle{spawn_keyed_state(system, make, {path, 2, false}), own};
+              return machine_handle{test::spawn_map(system, make, {path, 2, false}), own};
             },
             std::move(options)} {}
 
@@ -276,7 +277,7 @@ CAF_TEST(a factory must give all machines one version above 0) {
   auto start = [&](std::uint32_t of_zero, std::uint32_t of_others) {
     return spawn_raft(system, x.nodes.config_of(1), x.nodes.parts_of(1), [=, &system](partition_id id) {
       auto make = [](partition_id) { return std::make_unique<version_notes>(2); };
-      return machine_handle{spawn_keyed_state(system, make, {.detached = false}), id ? of_others : of_zero};
+      return machine_handle{test::spawn_map(system, make, {.detached = false}), id ? of_others : of_zero};
     });
   };
   auto zero = start(0, 0);

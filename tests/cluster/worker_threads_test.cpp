@@ -6,6 +6,7 @@
 
 #include "kommander/kommander.hpp"
 #include "kommander/testing/in_process_network.hpp"
+#include "tests/support/map_machine.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -26,7 +27,7 @@ any_actor spawn_echo(caf::actor_system& system, const worker_context&) {
   return system.spawn(echo);
 }
 
-struct forgetful : keyed_map {
+struct forgetful : test::map_rules {
   bytes apply(const entry&) override {
     return {};
   }
@@ -37,7 +38,7 @@ struct one_node {
   caf::actor_system system{config};
   raft_actor node =
     spawn_raft(system, raft_config::quick(), {memory_wal(), in_process_transport(in_process_network::make())},
-               spawn_keyed_state<forgetful>(system))
+               test::spawn_map<forgetful>(system))
       .value();
 };
 

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "tests/cluster/test.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/text.hpp"
 
 using namespace cluster_test;
@@ -67,7 +68,7 @@ caf::behavior probe(caf::event_based_actor* self, const worker_context& here, re
 }
 
 /// Throws at the entry "poison".
-struct fragile : keyed_map {
+struct fragile : test::map_rules {
   bytes apply(const entry& next) override {
     if (next.type == "poison")
       throw std::runtime_error{"poisoned"};
@@ -79,9 +80,8 @@ struct fragile : keyed_map {
 /// Each node registers the worker "probe" for all partitions.
 struct workshop : record, test_cluster {
   explicit workshop(testing::cluster_options options = {})
-    : test_cluster{
-      [](caf::actor_system& on, std::size_t) { return spawn_keyed_state<fragile>(on, {.detached = false}); },
-      with_workers(this, std::move(options))} {
+    : test_cluster{[](caf::actor_system& on, std::size_t) { return test::spawn_map<fragile>(on, {.detached = false}); },
+                   with_workers(this, std::move(options))} {
     start_all();
   }
 

@@ -22,7 +22,7 @@ kommander_tests(process SOURCES identity_test.cpp network_test.cpp eviction_test
                 linearizability_test.cpp store_history_test.cpp trouble_test.cpp full_disk_test.cpp members_test.cpp disks_test.cpp split_test.cpp
                 counter_test.cpp refusals_test.cpp recover_test.cpp backup_test.cpp reseed_test.cpp page_test.cpp security_test.cpp
                 "${PROJECT_SOURCE_DIR}/tests/support/certificates.cpp" placement_test.cpp discovery_test.cpp
-                store_test.cpp data_dir_test.cpp
+                store_test.cpp data_dir_test.cpp bank_test.cpp
                 LINK process_harness kommander_kv kommander kommander_linearizability OpenSSL::SSL CppHttplib::CppHttplib)
 add_executable(counter-node counter_node.cpp)
 target_link_libraries(counter-node PRIVATE kommander_flags kommander)
@@ -30,3 +30,10 @@ target_include_directories(counter-node PRIVATE "${PROJECT_SOURCE_DIR}")
 kommander_compile_as(counter-node actor_test)
 add_dependencies(test-process counter-node)
 target_compile_definitions(test-process PRIVATE KOMMANDER_COUNTER_NODE="$<TARGET_FILE:counter-node>")
+add_executable(next-bank next_bank.cpp)
+target_link_libraries(next-bank PRIVATE kommander_flags kommander)
+target_include_directories(next-bank PRIVATE "${PROJECT_SOURCE_DIR}")
+kommander_compile_as(next-bank actor_test)
+add_dependencies(test-process bank next-bank)
+target_compile_definitions(test-process PRIVATE KOMMANDER_BANK="$<TARGET_FILE:bank>"
+                           KOMMANDER_NEXT_BANK="$<TARGET_FILE:next-bank>")

@@ -19,8 +19,7 @@ int main(int argc, char** argv) {
   settings.log_tail_bytes_max = 0;
   application_config config;
   caf::actor_system system{config}; // its destructor waits for the node
-  auto machine =
-    spawn_keyed_state<test::counters>(system, {.folder = settings.data_dir + "/counters", .save_every = 7});
+  auto machine = test::spawn_map<test::counters>(system, {.folder = settings.data_dir + "/counters", .save_every = 7});
   auto node = spawn_raft(system, settings, std::move(machine));
   if (!node)
     std::cerr << node.error().message << std::endl;

@@ -8,13 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "kommander/keyed_state.hpp"
 #include "kommander/proposals.hpp"
+#include "tests/support/map_machine.hpp"
 
 namespace kommander::test {
 
 /// The type of an entry names a counter. The payload "next" raises it. Any other payload is refused with its value.
-struct counters : keyed_map {
+struct counters : map_rules {
   bytes apply(const entry& next) override {
     auto found = values.find(next.type);
     auto now = found != values.end() ? std::stoull(found->second) : 0;

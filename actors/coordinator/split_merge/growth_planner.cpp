@@ -22,6 +22,7 @@ bool holds_growth_back(finding_code code) {
     case finding_code::few_voters:
     case finding_code::compaction_stalled:
     case finding_code::worker_failing:
+    case finding_code::application_problem:
     case finding_code::resize_blocked:
     case finding_code::disk_near_limit:
     case finding_code::sessions_near_limit:

@@ -72,6 +72,11 @@ KOMMANDER_INSPECTED(blocked_resize)
 KOMMANDER_INSPECTED(partition_status)
 KOMMANDER_INSPECTED(resting_replica)
 KOMMANDER_INSPECTED(stalled_work)
+KOMMANDER_INSPECTED(figure_column)
+KOMMANDER_INSPECTED(figure_row)
+KOMMANDER_INSPECTED(figure_table)
+KOMMANDER_INSPECTED(reported_problem)
+KOMMANDER_INSPECTED(application_report)
 KOMMANDER_INSPECTED(node_status)
 KOMMANDER_INSPECTED(finding)
 KOMMANDER_INSPECTED(member_diagnosis)
@@ -107,7 +112,7 @@ KOMMANDER_LOCAL_MESSAGE(20'791, kommander::hybrid_clock)
 
 // The library uses the type ids 20000 to 20999. An application's own ids begin at `caf::first_custom_type_id`.
 // Messages between processes have the ids up to 20199, which never change: add new types at the end. Local messages have
-// those up to 20899.
+// those up to 20899. With CAF 1.x, the messages of durable actors get free ids from 19999 downwards.
 CAF_BEGIN_TYPE_ID_BLOCK(kommander_messages, 20'000)
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose))
 CAF_ADD_TYPE_ID(kommander_messages, (kommander::propose_result))

@@ -43,6 +43,8 @@ struct cluster_options {
   std::function<wal_factory(std::size_t number)> log = {};
   /// Called after each start of node `number`, for example to call `spawn_on_leader`. Optional.
   std::function<void(const raft_actor& node, std::size_t number)> started = {};
+  /// Changes the parts of node `number` at each start, after the start of its state machine, for example to add listeners. Optional.
+  std::function<void(raft_parts& parts, std::size_t number)> complete = {};
 };
 
 /// Starts the state machine of node `number`. Called at each start of the node: a crash loses the state machine.

@@ -22,7 +22,6 @@ struct machine_conformance_fixture {
   caf::actor_system* system = nullptr;
 
   /// Starts the state machine of node `number`, 1 or 2, with the data that it has stored. The two nodes share nothing.
-  /// A `keyed_state` needs a folder for each.
   std::function<machine_handle(caf::actor_system& system, std::size_t number)> start;
 
   /// Deletes the stored data of both nodes. Called before each case.

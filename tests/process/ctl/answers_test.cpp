@@ -6,13 +6,14 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/process/harness/program.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/system_config.hpp"
 
 using namespace process_test;
 
 namespace {
 
-struct greeter : kommander::keyed_map {
+struct greeter : kommander::test::map_rules {
   kommander::bytes apply(const kommander::entry& next) override {
     if (next.payload.view() == "forbidden")
       throw kommander::refused{"the word is forbidden"};
@@ -29,7 +30,7 @@ CAF_TEST(a proposal prints its answer and the exit status tells a refusal from a
   caf::actor_system system{config};
   auto node = kommander::spawn_raft(system, kommander::raft_config::quick(),
                                     {.wal = kommander::memory_wal(), .transport = kommander::middleman_transport()},
-                                    kommander::spawn_keyed_state<greeter>(system))
+                                    kommander::test::spawn_map<greeter>(system))
                 .value();
   CAF_REQUIRE(kommander::call(node, kommander::wait_for_leader{kommander::partition_id{1}}).ok());
   auto port = to_string(kommander::publish_client_port(system, node, {"127.0.0.1", 0}).value());
@@ -46,6 +47,7 @@ CAF_TEST(a proposal prints its answer and the exit status tells a refusal from a
   CAF_CHECK((ends(1, "no key", {"propose", "1", "k", "Ada"})));
   CAF_CHECK((ends(2, "--key", {"propose", "auto", "k", "Ada"})));
   CAF_CHECK((ends(3, "committed", {"propose", "auto", "k", "long", "--key", "k"})));
+  CAF_CHECK((ends(2, "no durable actors", {"actor", "types"})));
   kommander::propose two{.type = "k",
                          .payloads = {kommander::bytes{"Ada"}, kommander::bytes{"forbidden"}},
                          .auto_commit = false,

@@ -34,6 +34,13 @@ CAF_TEST(wrong usage of each command is refused and the help is named) {
                                                     {"metrics", "n1", "n2"},
                                                     {"events", "n1", "n2"},
                                                     {"log"},
+                                                    {"actor"},
+                                                    {"actor", "status"},
+                                                    {"actor", "list"},
+                                                    {"actor", "list", "a", "--count", "-1"},
+                                                    {"actor", "show", "a", ""},
+                                                    {"actor", "problems", "--kind", "x"},
+                                                    {"actor", "retry"},
                                                     {"drain"},
                                                     {"maintenance", "n1"},
                                                     {"maintenance", "maybe", "n1"},
@@ -137,4 +144,5 @@ _kommanderctl; echo "${COMPREPLY[*]}")";
   };
   CAF_CHECK_EQUAL(completed("kommanderctl sta"), "status\n");
   CAF_CHECK_EQUAL(completed("kommanderctl split 1 --int"), "--into\n");
+  CAF_CHECK_EQUAL(completed("kommanderctl actor pro"), "problems\n");
 }

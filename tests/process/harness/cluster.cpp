@@ -19,6 +19,10 @@ std::string text(std::chrono::milliseconds x) {
   return std::to_string(x.count());
 }
 
+std::string program_of(const cluster_options& options) {
+  return program_path(options.application.empty() ? KOMMANDER_SERVER : options.application);
+}
+
 } // namespace
 
 bool eventually(const std::function<bool()>& condition) {
@@ -33,7 +37,7 @@ cluster::cluster(cluster_options options) : options_{std::move(options)} {
                       options_.serves_http ? next_port() : std::uint16_t{0},
                       file_of(i, "data"),
                       file_of(i, "applied"),
-                      program_path(KOMMANDER_SERVER),
+                      program_of(options_),
                       child{},
                       {},
                       {}});
@@ -99,6 +103,8 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
   for (std::size_t i = 0; i < nodes_.size(); ++i)
     if (is_initial(self) ? is_initial(nodes_[i]) : std::ranges::find(self.asks, i) != self.asks.end())
       members += name_of(i) + "@" + to_string(raft_address(i)) + ",";
+  if (!options_.application.empty())
+    return application_line(node, members);
   std::vector<std::string> result{self.program,
                                   "--raft-host=" + host_of(node),
                                   "--raft-port=" + std::to_string(self.raft_port),
@@ -125,6 +131,28 @@ std::vector<std::string> cluster::command_line(std::size_t node) const {
   return result;
 }
 
+std::vector<std::string> cluster::application_line(std::size_t node, const std::string& members) const {
+  const auto& self = nodes_[node];
+  std::vector<std::string> result{self.program,
+                                  "--kommander.node-name=" + name_of(node),
+                                  "--kommander.host=" + host_of(node),
+                                  "--kommander.port=" + std::to_string(self.raft_port),
+                                  "--kommander.client-port=" + std::to_string(self.client_port),
+                                  "--kommander.http-port=" + std::to_string(self.http_port),
+                                  (self.asks.empty() ? "--kommander.initial-members=" : "--kommander.join=") + members,
+                                  "--kommander.initial-partitions=" + std::to_string(options_.partitions),
+                                  "--kommander.cluster-id=" + options_.cluster_id,
+                                  "--kommander.data-dir=" + self.data_dir,
+                                  "--kommander.heartbeat-interval=" + text(options_.heartbeat) + "ms",
+                                  "--kommander.check-leader-interval=" + text(options_.heartbeat / 2) + "ms",
+                                  "--kommander.ping-interval=" + text(options_.election_min / 2) + "ms",
+                                  "--kommander.ping-timeout=" + text(options_.election_min / 4) + "ms",
+                                  "--kommander.start-election-timeout=" + text(options_.election_min) + "ms",
+                                  "--kommander.end-election-timeout=" + text(options_.election_max) + "ms"};
+  result.insert(result.end(), options_.arguments.begin(), options_.arguments.end());
+  return result;
+}
+
 std::size_t cluster::add_node(std::vector<std::string> arguments) {
   auto number = nodes_.size();
   fs::create_directory(scratch_ / name_of(number));
@@ -133,7 +161,7 @@ std::size_t cluster::add_node(std::vector<std::string> arguments) {
                     options_.serves_http ? next_port() : std::uint16_t{0},
                     file_of(number, "data"),
                     file_of(number, "applied"),
-                    program_path(KOMMANDER_SERVER),
+                    program_of(options_),
                     child{},
                     {},
                     std::move(arguments)});

@@ -35,6 +35,9 @@ struct cluster_options {
   std::string wal_adapter = "auto";        ///< As `--wal-adapter`.
   bool serves_store = false;               ///< True if the nodes serve the key-value store, and not the ledger.
   bool serves_http = false;                ///< True if each node has an HTTP port, at `http_address`.
+  /// Program of the nodes, with the options of `application_config`. Only `nodes`, `partitions`, the times, `cluster_id`,
+  /// `net`, `serves_http` and `arguments` apply to it. Empty: kommander-server.
+  std::string application = {};
 };
 
 /// Node 0 is called "n1", node 1 "n2", and so on. The logs are on disk, with sync.
@@ -132,6 +135,7 @@ private:
     std::vector<std::string> finds; ///< Discovery options of a joining node.
   };
 
+  [[nodiscard]] std::vector<std::string> application_line(std::size_t node, const std::string& members) const;
   [[nodiscard]] std::string host_of(std::size_t node) const;
   [[nodiscard]] std::string file_of(std::size_t node, const std::string& what) const;
 

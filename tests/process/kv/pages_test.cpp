@@ -4,52 +4,15 @@
 #include <caf/test/unit_test.hpp>
 
 #include "tests/process/kv/shell.hpp"
+#include "tests/support/console_page.hpp"
 #include "tests/support/shell.hpp"
 
 using namespace process_test;
 
 namespace {
 
-struct shown_command {
-  std::string command;
-  std::string output = {}; ///< "…" stands for any text.
-  bool is_endless = false; ///< True if the page ends it with ^C.
-};
-
-/// Returns the commands of the blocks "console". An indented line continues its command.
-std::vector<shown_command> commands_in(const std::string& page) {
-  std::vector<shown_command> all;
-  std::istringstream in{read_file(KOMMANDER_SOURCE_DIR "/" + page)};
-  auto inside = false;
-  for (std::string line; std::getline(in, line);)
-    if (line.starts_with("```"))
-      inside = line == "```console";
-    else if (inside && line.starts_with("$ "))
-      all.push_back({line.substr(2)});
-    else if (inside && line.starts_with(' '))
-      all.back().command += '\n' + line;
-    else if (inside && line == "^C")
-      all.back().is_endless = true;
-    else if (inside)
-      all.back().output += line + '\n';
-  return all;
-}
-
-bool fits(std::string_view shown, std::string_view printed) {
-  const std::string_view gap = "…";
-  for (auto* text : {&shown, &printed})
-    *text = text->substr(0, text->find_last_not_of('\n') + 1);
-  auto at = shown.find(gap);
-  if (at == std::string_view::npos || !printed.starts_with(shown.substr(0, at)))
-    return shown == printed;
-  for (auto rest = at + 1; rest <= printed.size(); ++rest)
-    if (fits(shown.substr(at + gap.size()), printed.substr(rest)))
-      return true;
-  return false;
-}
-
 void run_page(const cluster& servers, std::size_t node, const std::string& page) {
-  auto commands = commands_in(page);
+  auto commands = kommander::test::commands_in(KOMMANDER_SOURCE_DIR "/" + page);
   CAF_CHECK(commands.size() > 5);
   for (auto& [command, shown, is_endless] : commands) {
     if (command.starts_with("NODE="))
@@ -57,7 +20,7 @@ void run_page(const cluster& servers, std::size_t node, const std::string& page)
     auto text = "set -a; touch variables; . ./variables\n"
                 + (is_endless ? "exec " + command : command + "\nexport -p > variables");
     script running{servers, text, node};
-    auto is_as_shown = [&running, wanted = shown] { return fits(wanted, running.output()); };
+    auto is_as_shown = [&running, wanted = shown] { return kommander::test::fits(wanted, running.output()); };
     if (!(is_endless ? eventually(is_as_shown) : running.status() == 0 && is_as_shown()))
       CAF_ERROR(command << " prints " << running.output() << " instead of " << shown);
   }
@@ -86,7 +49,7 @@ CAF_TEST(the five lines of the README put and get and watch without any option) 
   temporary_directory scratch;
   for (const auto* name : {"kommander-server", "kommanderctl"})
     std::filesystem::create_symlink(std::filesystem::absolute(ctl_path()).replace_filename(name), scratch / name);
-  auto page = read_file(KOMMANDER_SOURCE_DIR "/README.md");
+  auto page = read_file(KOMMANDER_SOURCE_DIR "/examples/kv/README.md");
   std::istringstream lines{page.substr(page.find("```sh store"))};
   std::vector<child> running;
   auto output = [&](std::size_t line) { return read_file(scratch / std::to_string(line)); };

@@ -5,13 +5,15 @@
 #include <kommander/kommander.hpp>
 #include <kommander/testing/cluster.hpp>
 
+#include "tests/support/map_machine.hpp"
+
 using namespace kommander;
 
 namespace {
 
 #include "following_example.inc"
 
-struct order_book : keyed_map {
+struct order_book : test::map_rules {
   bytes apply(const entry& next) override {
     if (!values.emplace(next.type, next.payload.view()).second)
       throw refused{"the order exists"};
@@ -23,7 +25,7 @@ struct order_book : keyed_map {
 
 CAF_TEST(the index has each order once after a failover and a split) {
   testing::cluster nodes{
-    [](caf::actor_system& system, std::size_t) { return spawn_keyed_state<order_book>(system, {.detached = false}); }};
+    [](caf::actor_system& system, std::size_t) { return test::spawn_map<order_book>(system, {.detached = false}); }};
   nodes.start_all();
   auto order = [&](std::size_t number, const std::string& key) {
     return nodes.call(number, propose{.type = key, .payloads = key, .key = key}).ok();

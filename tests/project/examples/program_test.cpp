@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/support/eventually.hpp"
 #include "tests/support/ports.hpp"
 #include "tests/support/temporary_directory.hpp"
 #include "tests/support/text.hpp"
@@ -64,6 +65,20 @@ public:
       if (line_.find(part) != std::string::npos)
         return;
     CAF_FAIL("the program ended without saying " << part);
+  }
+
+  /// True if the program has a handler for the signal.
+  [[nodiscard]] bool catches(int signal) const {
+    std::ifstream status{"/proc/" + std::to_string(pid_) + "/status"};
+    std::string word;
+    while (status >> word && word != "SigCgt:")
+      continue;
+    return status >> word && (std::stoull(word, nullptr, 16) >> (signal - 1) & 1) != 0;
+  }
+
+  /// Returns the line that was read last.
+  [[nodiscard]] const std::string& line() const noexcept {
+    return line_;
   }
 
   /// Returns the remaining output, up to the end of the program.
@@ -186,6 +201,31 @@ CAF_TEST(hello prints what each of three nodes has) {
   for (auto at = output.find("  world!"); at != std::string::npos; at = output.find("  world!", at + 1))
     ++count;
   CAF_CHECK_EQUAL(count, 3u);
+}
+
+CAF_TEST(the first program with durable actors keeps its deposits on three nodes through a kill) {
+  temporary_directory dir;
+  std::string members;
+  for (const auto* name : {"n1", "n2", "n3"})
+    members += (members.empty() ? "" : ",") + (name + ("@127.0.0.1:" + std::to_string(free_port())));
+  auto start = [&](const std::string& name) {
+    return std::make_unique<program>(std::vector<std::string>{"first-program", "--kommander.node-name=" + name,
+                                                              "--kommander.data-dir=" + std::string{dir / name},
+                                                              "--kommander.initial-members=" + members});
+  };
+  std::unique_ptr<program> nodes[]{start("n1"), start("n2"), start("n3")};
+  for (auto& node : nodes)
+    node->read_until("ann has ");
+  nodes[0].reset(); // SIGKILL
+  nodes[0] = start("n1");
+  nodes[0]->read_until("ann has ");
+  CAF_CHECK_EQUAL(nodes[0]->line(), "ann has 2000\n");
+  for (auto& node : nodes) {
+    CAF_REQUIRE(kommander::test::eventually([&] { return node->catches(SIGTERM); }));
+    node->send(SIGTERM);
+    node->rest();
+    CAF_CHECK_EQUAL(node->wait(), 0);
+  }
 }
 
 CAF_TEST(kv splits and merges partitions under its clients and loses nothing) {

@@ -6,8 +6,6 @@
 #include <kommander/testing/cluster.hpp>
 #include <kommander/testing/machine_conformance.hpp>
 
-#include <filesystem>
-
 #include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
@@ -34,13 +32,13 @@ public:
       settings.node_name = name;
       settings.log_level = "error";
       settings.enable_leader_balancer = false;
-      auto machine = spawn_keyed_state<stock>(system_, {.folder = directory_ / name, .save_every = 1});
+      auto machine = open_store(system_, {.folder = directory_ / name}, stock_rules()).value();
       nodes_[derive_node_id(name)] =
         spawn_raft(system_, settings, {memory_wal(), in_process_transport(network_), members}, machine).value();
     }
     asked_ = nodes_.begin()->second;
     for (const auto& [id, node] : nodes_)
-      CAF_REQUIRE(call(node, query{.key = "apples", .timeout = std::chrono::minutes{1}}));
+      CAF_REQUIRE(call(node, query{.payload = bytes{"apples"}, .key = "apples", .timeout = std::chrono::minutes{1}}));
   }
 
   ~shop() {
@@ -53,7 +51,7 @@ public:
     network_->heal();
     auto leader = call(asked_, wait_for_leader{partition_id{1}})->leader.id;
     for (const auto& [id, node] : nodes_) // the former leader catches up
-      CAF_REQUIRE(call(node, query{.partition = partition_id{1}, .policy = read_policy::follower}));
+      CAF_REQUIRE(call(node, read_barrier{.partition = partition_id{1}, .policy = read_policy::follower}));
     network_->isolate(leader);
     return asked_ = nodes_.begin()->first != leader ? nodes_.begin()->second : nodes_.rbegin()->second;
   }
@@ -107,7 +105,7 @@ CAF_TEST(the examples of the reference sell no apple twice) {
 
 CAF_TEST(the tests of the reference pass) {
   test::temporary_directory directory;
-  test_stock();
+  test_stock(directory / "crash");
   test_snapshot(directory / "snapshot");
   app_config config;
   caf::actor_system system{config};

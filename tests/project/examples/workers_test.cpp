@@ -1,9 +1,13 @@
-/// The examples of include/reference/workers.md do what the page says, on three nodes.
+/// The examples of include/reference/workers.md and own-figures.md do what the pages say, on three nodes.
 #define CAF_SUITE workers_example
 #include <caf/test/unit_test.hpp>
 
+#include <atomic>
+
 #include <kommander/kommander.hpp>
 #include <kommander/testing/cluster.hpp>
+
+#include "tests/support/temporary_directory.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -16,9 +20,13 @@ constexpr partition_id one{1};
 
 struct post_office {
   explicit post_office(std::uint64_t seed)
-    : nodes{
-      [](caf::actor_system& system, std::size_t) { return spawn_keyed_state<outbox>(system, {.detached = false}); },
-      {.seed = seed, .started = [this](const raft_actor& node, std::size_t) { start_workers(node); }}} {
+    : nodes{[this](caf::actor_system& system, std::size_t number) -> machine_handle {
+              return open_store(system, {.folder = disk / std::to_string(number), .own_threads = false}, outbox_rules())
+                .value();
+            },
+            {.seed = seed,
+             .started = [this](const raft_actor& node, std::size_t) { start_workers(node); },
+             .complete = [this](raft_parts& parts, std::size_t) { add_report(parts, shop); }}} {
     nodes.start_all();
   }
 
@@ -40,9 +48,11 @@ struct post_office {
     CAF_REQUIRE(received.size() >= count);
   }
 
+  std::shared_ptr<shop_counters> shop = std::make_shared<shop_counters>();
   int orders = 0;
   int mails = 0;
   std::set<std::string> received;
+  test::temporary_directory disk{true};
   testing::cluster nodes;
 };
 
@@ -98,4 +108,15 @@ CAF_TEST(each node reaches the greeter also after a failover) {
     x.nodes.crash(x.nodes.leader_of(one));
     x.nodes.start_all();
   }
+}
+
+CAF_TEST(the report of the shop reaches the metrics and the diagnosis also after a crash) {
+  post_office x{1};
+  x.nodes.crash(x.nodes.leader_of(one));
+  x.nodes.start_all();
+  x.shop->unpaid = 101;
+  auto metrics = x.nodes.call(1, get_metrics{}).value().text;
+  CAF_CHECK(metrics.find("kommander_app_shop_unpaid{region=\"north\"} 101") != std::string::npos);
+  auto findings = x.nodes.call(2, get_diagnosis{}).value().findings;
+  CAF_CHECK_EQUAL(std::ranges::count(findings, "Unpaid orders on n1: 101 orders wait.", &finding::text), 1);
 }

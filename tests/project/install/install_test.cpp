@@ -1,5 +1,5 @@
-/// An application elsewhere finds the installed library with find_package, builds, and runs a node. The application and
-/// its CMakeLists.txt are those that README.md shows, so what it tells is true.
+/// An application elsewhere finds the installed library with find_package, builds, and runs a node. The applications and
+/// their CMakeLists.txt are those that README.md shows, so what it tells is true.
 #define CAF_SUITE install
 #include <caf/test/unit_test.hpp>
 
@@ -17,11 +17,11 @@ namespace {
 
 using kommander::test::read_file;
 
-/// Returns the first code block of README.md in `language`.
-std::string readme_block(const std::string& language) {
+/// Returns the first code block of README.md in `language` after a heading.
+std::string readme_block(const std::string& language, const std::string& heading = "The smallest application") {
   auto text = read_file(fs::path{KOMMANDER_SOURCE_DIR} / "README.md");
   auto open = "\n```" + language + "\n";
-  auto first = text.find(open);
+  auto first = text.find(open, text.find("\n## " + heading + "\n"));
   CAF_REQUIRE_NOT_EQUAL(first, std::string::npos);
   first += open.size();
   return text.substr(first, text.find("\n```\n", first) - first + 1);
@@ -35,7 +35,9 @@ public:
     fs::create_directories(dir_ / "source");
     fs::create_directories(dir_ / "run");
     std::ofstream{dir_ / "source" / "main.cpp"} << readme_block("cpp");
-    std::ofstream{dir_ / "source" / "CMakeLists.txt"} << readme_block("cmake");
+    std::ofstream{dir_ / "source" / "orders.cpp"} << readme_block("cpp", "The log itself");
+    std::ofstream{dir_ / "source" / "CMakeLists.txt"} << readme_block("cmake") << "add_executable(orders orders.cpp)\n"
+                                                      << "target_link_libraries(orders PRIVATE kommander::kommander)\n";
   }
 
   /// Runs `command` in the folder's `run` and returns its output. It must succeed.
@@ -68,6 +70,9 @@ private:
 
 void check_application(elsewhere& there) {
   there.build();
+  for (const auto* said : {"ann has 500\n", "ann has 1000\n"})
+    CAF_CHECK(there.run("'" + there.path("build/app") + "'").find(said) != std::string::npos);
+  fs::remove_all(there.path("run/kommander-data")); // a log stays with its state machine
   auto output = there.run("'" + there.path("build/orders") + "'");
   CAF_CHECK(output.find("apples: 42 \n") != std::string::npos);
   auto help = there.run("'" + there.path("build/orders") + "' --help");

@@ -1,6 +1,7 @@
 // Mistakes of an application. Each line with a comment must give one error, which contains the words of the comment.
 #include <kommander/call.hpp>
 #include <kommander/client.hpp>
+#include <kommander/durable.hpp>
 #include <kommander/encoding.hpp>
 #include <kommander/testing/cluster.hpp>
 
@@ -50,4 +51,71 @@ void mistakes_of_state_machines(caf::actor_system& system) {
   spawn_raft(system, {}, without_export{});  // has only a part of
   spawn_raft(system, {}, without_import{});  // has only a part of
   spawn_raft(system, {}, caf::actor{});      // has no type
+}
+
+struct deposit {
+  int cents = 0;
+};
+KOMMANDER_FIELDS(deposit, cents)
+
+struct withdraw {};
+KOMMANDER_FIELDS(withdraw)
+
+struct with_table {
+  table<int, int> rows;
+};
+KOMMANDER_FIELDS(with_table, rows)
+
+#define ACTOR(name, message, ...)                                                                                      \
+  struct name {                                                                                                        \
+    __VA_ARGS__                                                                                                        \
+  };                                                                                                                   \
+  KOMMANDER_FIELDS(name)                                                                                               \
+  KOMMANDER_DURABLE(name, message)
+
+ACTOR(good, deposit, int on(const deposit&);)
+ACTOR(no_handler, withdraw, int on(const deposit&);)                               // needs a public handler
+ACTOR(wrong_signature, deposit, int on(const deposit&, int);)                      // needs a public handler
+ACTOR(private_handler, deposit, private : int on(const deposit&);)                 // needs a public handler
+ACTOR(changes_message, deposit, int on(deposit&);)                                 // needs a public handler
+ACTOR(changes_rejection, deposit, int on(const deposit&); void on(rejected<deposit>&);) // takes a constant
+ACTOR(both, deposit, int on(const deposit&); int on(const deposit&, context&);)    // and one without
+ACTOR(bare_message, order, int on(const order&);)                                  // needs KOMMANDER_FIELDS
+ACTOR(bare_answer, deposit, invoice on(const deposit&);)                           // has no encoding
+ACTOR(bare_element, deposit, std::vector<char> on(const deposit&);)                // has no encoding
+ACTOR(table_in_message, with_table, void on(const with_table&);)                   // a table must be a direct member
+ACTOR(no_default, deposit, no_default(int); void on(const deposit&);)              // needs a default constructor
+
+struct bare_actor {
+  void on(const deposit&);
+};
+KOMMANDER_DURABLE(bare_actor, deposit) // needs KOMMANDER_FIELDS
+
+struct wrong_tables {
+  with_table inner;         // a table must be a direct member
+  table<double, int> rates; // the key of a table
+
+  void on(const deposit&, context& here) {
+    rates.put(1.0, *rates.get(2.0) + rates.first()->second);
+    here.send<good>("ann", with_table{}); // does not take this message
+    here.send<invoice>("ann", deposit{}); // is no durable actor
+    here.emit(invoice{});                 // is a struct with KOMMANDER_FIELDS
+  }
+};
+KOMMANDER_FIELDS(wrong_tables, inner, rates)
+KOMMANDER_DURABLE(wrong_tables, deposit)
+
+template <class... Types>
+void use_each(caf::actor_system& system) {
+  (call(spawn_durable<Types>(system, {})->template actor<Types>("ann"), deposit{}), ...);
+}
+
+void mistakes_of_durable_actors(caf::event_based_actor* self) {
+  use_each<no_handler, wrong_signature, private_handler, changes_message, changes_rejection, both, bare_message, bare_answer, bare_element,
+           table_in_message, no_default, bare_actor, wrong_tables>(self->system());
+  use_each<order>(self->system()); // is no durable actor
+  auto bank = spawn_durable<good>(self->system(), {});
+  auto ann = bank.actor<good>("ann");                        // this is a result
+  call(ann, withdraw{});                                     // does not take this message
+  ask(self, ann, 42, [](int) {}, [](const caf::error&) {}); // does not take this message
 }

@@ -67,7 +67,7 @@ bool may_include(const std::string& from, const std::string& to) {
   };
   if (from == "tests" || to == from || to == "include")
     return true;
-  if (from == "include" || from == "examples" || from == "common" || from == "store")
+  if (from == "include" || from == "examples" || from == "common" || from == "store" || from == "durable")
     return false;
   auto i = allowed.find(from);
   return to == "common" || to == "caf" || (i != allowed.end() && i->second.contains(to));

@@ -1,15 +1,15 @@
-/// The fixture with state machines that keep a list of words for each key, in a `keyed_map`.
+/// The fixture with state machines that keep a list of words for each key.
 #pragma once
 
 #include <string>
 
-#include "kommander/keyed_state.hpp"
 #include "tests/support/cluster/test_cluster.hpp"
+#include "tests/support/map_machine.hpp"
 
 namespace cluster_test {
 
 /// An entry with the type "key" and the payload "word" adds the word to the key. A query names a key.
-struct word_list : kommander::keyed_map {
+struct word_list : kommander::test::map_rules {
   kommander::bytes apply(const kommander::entry& next) override {
     if (next.payload.view().starts_with("forbidden"))
       throw kommander::refused{"the word is " + std::string{next.payload.view()}};
@@ -22,7 +22,7 @@ struct word_list : kommander::keyed_map {
   kommander::bytes query(const kommander::bytes& key) override {
     if (key.empty())
       throw std::runtime_error{"the key is empty"};
-    return keyed_map::query(key);
+    return map_rules::query(key);
   }
 };
 
@@ -46,7 +46,7 @@ struct word_cluster : test_cluster {
   }
 
   static kommander::machine_handle make(caf::actor_system& system, std::size_t) {
-    return kommander::spawn_keyed_state<word_list>(system, {.folder = {}, .save_every = 1, .detached = false});
+    return kommander::test::spawn_map<word_list>(system, {.folder = {}, .save_every = 1, .detached = false});
   }
 };
 

@@ -1,8 +1,8 @@
 /// Entries as lines of JSON, and base64.
 #define CAF_SUITE entry_line
 
-#include "actors/common/base64.hpp"
 #include "actors/common/entry_line.hpp"
+#include "kommander/detail/base64.hpp"
 
 #include <caf/test/unit_test.hpp>
 

@@ -19,7 +19,8 @@ struct retry_row {
 
 const std::map<retry, retry_row> retry_rows{
   {retry::never,
-   {"never", "success payload_too_large invalid_argument unauthorized refused result_lost term_changed worker_failed"}},
+   {"never", "success payload_too_large invalid_argument unauthorized refused result_lost term_changed worker_failed "
+             "not_found"}},
   {retry::same_node, {"same_node", "transfer_in_progress no_worker"}},
   {retry::after_pause, {"after_pause", "proposal_queue_full follower_wal_saturated"}},
   {retry::other_node,

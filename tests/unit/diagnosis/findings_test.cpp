@@ -215,6 +215,17 @@ CAF_TEST(the log has each lasting finding once and its end) {
   CAF_CHECK(log.look({}, at(62s)).ended.empty());
 }
 
+CAF_TEST(the log has each subject of the application once) {
+  finding_log log;
+  healthy x;
+  auto& problems = x.statuses.begin()->second.application.problems;
+  auto begun_at = [&](duration time) { return log.look(x.judged().findings, time_point{time}).begun.size(); };
+  problems = {{"Late orders", "1 waits", "Ship it."}};
+  CAF_CHECK(begun_at(0s) == 0 && begun_at(5s) == 1);
+  problems = {{"Late orders", "2 wait", "Ship them."}, {"Unpaid orders", "1 waits", "Ask for it."}};
+  CAF_CHECK(begun_at(10s) == 0 && begun_at(15s) == 1);
+}
+
 CAF_TEST(the election of a partition that a split fills is no problem) {
   healthy x;
   for (std::uint64_t node : {1, 2, 3}) {

@@ -64,6 +64,10 @@ public:
 /// Applies entries with times of the test's choice. A mirror follows the events, and must always equal the keys.
 class machine final : public partition_rows {
 public:
+  [[nodiscard]] row_counts counts() const override {
+    return {};
+  }
+
   result<bytes> apply_entry(const entry& next) {
     auto& rows = folders[next.key_hash];
     auto before = rows.all;
@@ -119,7 +123,7 @@ public:
     for (const auto& [name, each] : rows().all)
       if (each.deadline && *each.deadline <= now && found.size() < 256)
         found.push_back(each);
-    return found.empty() ? payload_list{} : rules_.on_deadline(found, rows()).payloads;
+    return found.empty() ? payload_list{} : std::get<propose>(rules_.on_deadline(found, rows())).payloads;
   }
 
   /// Applies the payloads with one time, and returns the number of refused ones.

@@ -3,6 +3,7 @@
 
 #include "kommander/kommander.hpp"
 #include "net/middleman/system_module.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
 
@@ -18,7 +19,7 @@ namespace {
 constexpr partition_id first{1};
 
 /// Refuses the payload "refused", and repeats the others. Answers each question with as many bytes as it names.
-struct filler : keyed_map {
+struct filler : test::map_rules {
   bytes apply(const entry& next) override {
     if (next.payload.view() == "refused")
       throw refused{"no"};
@@ -39,7 +40,7 @@ struct limited_node : client_process {
   explicit limited_node(const client_port_limits& limits) {
     raft_parts parts{.wal = memory_wal(), .transport = middleman_transport()};
     auto settings = raft_config::quick();
-    auto started = spawn_raft(system, settings, parts, spawn_keyed_state<filler>(system));
+    auto started = spawn_raft(system, settings, parts, test::spawn_map<filler>(system));
     CAF_REQUIRE(started.ok());
     node = *started;
     CAF_REQUIRE(call(node, wait_for_leader{first}).ok());

@@ -20,6 +20,7 @@
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
 #include "kommander/testing/memory_wal_faults.hpp"
+#include "tests/support/map_machine.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -33,7 +34,7 @@ constexpr partition_id first{1}, second{2};
 std::atomic<bool> may_load{true};
 
 /// Appends each payload to the text of its type, so that an entry that is applied twice shows.
-struct journal : keyed_map {
+struct journal : test::map_rules {
   journal() {
     may_load.wait(false);
   }
@@ -61,11 +62,11 @@ public:
     settings.join = others;
     settings.initial_partitions = 2;
     settings.compact_every_operations = 50;
-    keyed_state_options options;
+    test::map_options options;
     if (keeps_data)
       options.folder = folder + "/data";
     options.save_every = 20;
-    auto started = spawn_raft(system_, settings, machine_handle{spawn_keyed_state<journal>(system_, options), version});
+    auto started = spawn_raft(system_, settings, machine_handle{test::spawn_map<journal>(system_, options), version});
     if (!started)
       CAF_FAIL(started.error().message);
     node = *std::move(started);
@@ -455,7 +456,7 @@ CAF_TEST(a restored cluster keeps the version of each entry and refuses an older
       auto settings = raft_config::quick();
       settings.node_name = "m1";
       settings.data_dir = files / "new";
-      auto older = spawn_raft(system, settings, spawn_keyed_state<journal>(system));
+      auto older = spawn_raft(system, settings, test::spawn_map<journal>(system));
       CAF_CHECK(!older && older.error().message.find("the cluster uses version 2") != std::string::npos);
     }
     stored_node one{"m1", files / "new", {}, keeps_data, 3};
@@ -583,7 +584,7 @@ CAF_TEST(no node starts with the log of an interrupted restore) {
   raft_parts parts;
   parts.wal = memory_wal(disk);
   parts.transport = middleman_transport();
-  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), spawn_keyed_state<journal>(system));
+  auto started = spawn_raft(system, raft_config::quick(), std::move(parts), test::spawn_map<journal>(system));
   CAF_REQUIRE(!started);
   CAF_CHECK(started.error().message.find("incomplete copy or restore") != std::string::npos);
 }

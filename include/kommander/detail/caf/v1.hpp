@@ -116,15 +116,23 @@ bool load(caf::actor_system* system, std::span<const char> from, Ts&... values) 
 /// Completes `type` with functions that refuse to serialize it, and registers it. Returns true.
 bool add_local_type(caf::type_id_t id, caf::detail::meta_object type);
 
+/// Returns the functions that create, copy and destroy a `T`.
 template <class T>
-bool add_local_type() {
+caf::detail::meta_object operations_of(std::string_view name) {
   caf::detail::meta_object type{};
-  type.type_name = caf::type_name_v<T>;
+  type.type_name = name;
+  type.simple_size = sizeof(T);
   type.padded_size = caf::detail::padded_size_v<T>;
   type.destroy = caf::detail::default_function::destroy<T>;
   type.default_construct = caf::detail::default_function::default_construct<T>;
   type.copy_construct = caf::detail::default_function::copy_construct<T>;
   type.move_construct = caf::detail::default_function::move_construct<T>;
+  return type;
+}
+
+template <class T>
+bool add_local_type() {
+  auto type = operations_of<T>(caf::type_name_v<T>);
   type.stringify = caf::detail::default_function::stringify<T>;
   return add_local_type(caf::type_id_v<T>, type);
 }

@@ -247,7 +247,7 @@ CAF_TEST(a port in use stops the start and the error names it) {
   caf::actor_system system{config};
   test::temporary_directory directory{true};
   settings.data_dir = directory / "log";
-  auto second = spawn_raft(system, settings, spawn_keyed_state<last_words>(system));
+  auto second = spawn_raft(system, settings, test::spawn_map<last_words>(system));
   CAF_REQUIRE(!second);
   CAF_MESSAGE(second.error().message);
   CAF_CHECK(second.error().message.find(std::to_string(first.port)) != std::string::npos);

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "kommander/kommander.hpp"
+#include "tests/support/map_machine.hpp"
 #include "tests/support/ports.hpp"
 #include "tests/support/system_config.hpp"
 #include "tests/support/temporary_directory.hpp"
@@ -29,7 +30,7 @@ using json = nlohmann::json;
 inline constexpr const char* token = "0123456789abcdef-token";
 
 /// Remembers the last payload of each type, and answers questions for it. An entry gets the payload before it.
-struct last_words : keyed_map {
+struct last_words : test::map_rules {
   bytes apply(const entry& next) override {
     if (next.payload.view() == "forbidden")
       throw refused{"the word is forbidden"};
@@ -57,10 +58,10 @@ public:
     settings.data_dir = directory_ / "log";
     if (settings.node_name.empty())
       settings.node_name = "n1";
-    keyed_state_options options;
+    test::map_options options;
     if (exports)
       options.folder = directory_ / "state";
-    auto machine = spawn_keyed_state<last_words>(system_, options);
+    auto machine = test::spawn_map<last_words>(system_, options);
     auto started = routes ? spawn_with(settings, routes(system_), machine) : spawn_raft(system_, settings, machine);
     if (started)
       node = *std::move(started);

@@ -1,0 +1,83 @@
+#include "actors/durable/rows.hpp"
+
+#include "kommander/durable.hpp"
+
+namespace kommander::durable {
+
+std::uint32_t hash_of(const durable_id& actor) {
+  return routing_value(id_bytes(actor));
+}
+
+std::optional<failure> check_name(std::string_view what, std::string_view name) {
+  static const auto rule = "; it must have 1 to " + std::to_string(durable_name_bytes_max) + " bytes, and no zero byte";
+  if (name.empty() || name.size() > durable_name_bytes_max)
+    return invalid_argument(std::string{what} + " has " + std::to_string(name.size()) + " bytes" + rule);
+  if (auto zero = name.find('\0'); zero != std::string_view::npos)
+    return invalid_argument(std::string{what} + " has a zero at byte " + std::to_string(zero) + rule);
+  return std::nullopt;
+}
+
+std::optional<failure> check_size(std::string_view what, std::size_t size, std::size_t most) {
+  if (size <= most)
+    return std::nullopt;
+  return failure{status::payload_too_large, std::string{what} + " has " + std::to_string(size)
+                                              + " bytes, but the maximum is " + std::to_string(most)
+                                              + "; divide the data, for example into the rows of a table"};
+}
+
+std::string text_of(const durable_id& actor) {
+  return actor.type + " \"" + actor.name + "\"";
+}
+
+std::string id_bytes(const durable_id& actor) {
+  return actor.type + '\0' + actor.name + '\0';
+}
+
+std::optional<durable_id> take_id(std::string_view& text) {
+  auto first = text.find('\0');
+  auto second = first == std::string_view::npos ? first : text.find('\0', first + 1);
+  if (second == std::string_view::npos)
+    return std::nullopt;
+  durable_id actor{std::string{text.substr(0, first)}, std::string{text.substr(first + 1, second - first - 1)}};
+  text.remove_prefix(second + 1);
+  return actor;
+}
+
+std::string number_bytes(std::uint64_t number) {
+  std::string out;
+  detail::put_ordered_number(out, number);
+  return out;
+}
+
+std::string name_of(row_kind kind, const durable_id& actor, std::string_view rest) {
+  return (static_cast<char>(kind) + id_bytes(actor)).append(rest);
+}
+
+std::optional<row_name> parse_name(std::string_view name) {
+  if (name.empty())
+    return std::nullopt;
+  auto kind = static_cast<row_kind>(name.front());
+  name.remove_prefix(1);
+  auto actor = take_id(name);
+  return actor ? std::optional{row_name{kind, std::move(*actor), std::string{name}}} : std::nullopt;
+}
+
+std::string group_of(std::string_view name, bool listed) {
+  auto end = name.find('\0');
+  if (end == std::string_view::npos || end == 0)
+    return {};
+  switch (static_cast<row_kind>(name.front())) {
+    case row_kind::record:
+      if (!listed) // a request can name any type
+        return {};
+      [[fallthrough]];
+    case row_kind::dead_letter:
+    case row_kind::effect:
+    case row_kind::link:
+    case row_kind::timer:
+    case row_kind::outbox: return std::string{name.front(), listed ? '!' : '.'}.append(name.substr(1, end - 1));
+    default: return {};
+  }
+}
+
+} // namespace kommander::durable

@@ -1,0 +1,108 @@
+// The parts of detail/durable_type.hpp that are no templates.
+#include <algorithm>
+
+#include "kommander/detail/durable_type.hpp"
+
+namespace kommander::detail {
+
+std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept {
+  constexpr std::chrono::milliseconds most = std::chrono::years{10'000};
+  return delay < most ? std::chrono::ceil<std::chrono::milliseconds>(std::max(delay, delay.zero())) : most;
+}
+
+void put_ordered_number(std::string& out, std::uint64_t number) {
+  for (auto shift = 56; shift >= 0; shift -= 8)
+    out += static_cast<char>(number >> shift);
+}
+
+/// A zero becomes 00 ff, and 00 00 ends the text. So a text is before each longer one that begins with it.
+void put_ordered_text(std::string& out, std::string_view text) {
+  for (auto each : text) {
+    out += each;
+    if (each == '\0')
+      out += '\xff';
+  }
+  out.append(2, '\0');
+}
+
+namespace {
+
+char take_key_byte(std::string_view& in) {
+  if (in.empty())
+    throw std::runtime_error{"a stored key of a table has another type; a release must not change the type of a key"};
+  auto first = in.front();
+  in.remove_prefix(1);
+  return first;
+}
+
+} // namespace
+
+std::uint64_t take_ordered_number(std::string_view& in) {
+  std::uint64_t number = 0;
+  for (auto i = 0; i < 8; ++i)
+    number = number << 8 | static_cast<unsigned char>(take_key_byte(in));
+  return number;
+}
+
+std::string take_ordered_text(std::string_view& in) {
+  std::string text;
+  for (auto each = take_key_byte(in); each != '\0' || take_key_byte(in) != '\0'; each = take_key_byte(in))
+    text += each;
+  return text;
+}
+
+turn& table_base::in() const {
+  if (turn_ == nullptr)
+    throw std::logic_error{"a table works only as a member of a durable actor, within a handler; a test of a handler "
+                           "uses kommander/testing/durable.hpp"};
+  return *turn_;
+}
+
+std::optional<bytes> table_base::get_row(const std::string& key) const {
+  auto& rows = in();
+  return empty() || key < head_.floor ? std::nullopt : rows.get_row(head_.number, key);
+}
+
+table_rows table_base::list_rows(const std::string& first, std::size_t limit) const {
+  auto& rows = in();
+  if (empty() || limit == 0)
+    return {};
+  auto found = rows.list_rows(head_.number, std::max(first, head_.floor), std::min<std::uint64_t>(limit, size()));
+  if (first <= head_.floor && !found.empty())
+    head_.floor = found.front().first;
+  return found;
+}
+
+void table_base::put_row(const std::string& key, bytes value) {
+  auto is_new = !get_row(key);
+  if (head_.number == 0)
+    head_.number = in().new_table();
+  in().set_row(head_.number, key, std::move(value));
+  if (empty() || key < head_.floor)
+    head_.floor = key;
+  head_.size += is_new ? 1 : 0;
+}
+
+bool table_base::erase_row(const std::string& key) {
+  if (!get_row(key))
+    return false;
+  in().set_row(head_.number, key, std::nullopt);
+  if (--head_.size == 0)
+    head_ = {}; // under a new number, no search passes the removed rows
+  return true;
+}
+
+void table_base::clear() {
+  auto& rows = in();
+  if (!empty())
+    rows.drop_table(head_.number);
+  head_ = {};
+}
+
+const durable_handler* durable_type::find(std::string_view message, bool is_rejection) const noexcept {
+  auto found = std::ranges::find_if(
+    handlers, [&](const durable_handler& x) { return x.message == message && x.is_rejection == is_rejection; });
+  return found == handlers.end() ? nullptr : &*found;
+}
+
+} // namespace kommander::detail

@@ -1,0 +1,102 @@
+/// A work queue with leases and retries. Its jobs are rows of tables, so it can hold millions of them.
+#pragma once
+
+#include <kommander/durable.hpp>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace example::jobs {
+
+inline constexpr std::uint32_t attempts_max = 3;
+
+// clang-format off
+struct job { std::uint64_t id = 0; std::string work; std::uint32_t attempt = 0; };
+KOMMANDER_FIELDS(job, id, work, attempt)
+/// Answer: the id.
+struct add { std::string work; };                                    KOMMANDER_FIELDS(add, work)
+/// Answer: the oldest ready job, if there is one.
+struct take { std::chrono::milliseconds lease{30'000}; };            KOMMANDER_FIELDS(take, lease)
+struct finish { std::uint64_t id = 0; std::uint32_t attempt = 0; };  KOMMANDER_FIELDS(finish, id, attempt)
+/// From the worker, or from the lease's timer.
+struct give_up { std::uint64_t id = 0; std::uint32_t attempt = 0; }; KOMMANDER_FIELDS(give_up, id, attempt)
+struct retry { std::uint64_t id = 0; };                              KOMMANDER_FIELDS(retry, id)
+struct get_counts {};                                                KOMMANDER_FIELDS(get_counts)
+struct counts { std::uint64_t ready = 0, leased = 0, paused = 0, failed = 0, finished = 0; };
+KOMMANDER_FIELDS(counts, ready, leased, paused, failed, finished)
+/// Answer: up to 100 jobs, from this id on.
+struct list_failed { std::uint64_t from = 0; };                      KOMMANDER_FIELDS(list_failed, from)
+// clang-format on
+
+/// Each job is in one table. A leased or paused job also has a timer, which is named by its id.
+struct queue {
+  std::uint64_t last_id = 0, finished = 0;
+  kommander::table<std::uint64_t, job> ready, leased, paused, failed;
+
+  std::uint64_t on(const add& order) {
+    if (order.work.size() > 4096) // so that the answer to `list_failed` fits into a message
+      throw kommander::refused{"the work has more than 4096 bytes"};
+    ++last_id;
+    ready.put(last_id, {last_id, order.work});
+    return last_id;
+  }
+
+  std::optional<job> on(const take& order, kommander::context& here) {
+    auto oldest = ready.first();
+    if (!oldest)
+      return std::nullopt;
+    auto& [id, next] = *oldest;
+    ++next.attempt;
+    ready.erase(id);
+    leased.put(id, next);
+    here.send_after(std::to_string(id), order.lease, give_up{id, next.attempt});
+    return next;
+  }
+
+  void on(const finish& order, kommander::context& here) {
+    end_lease(order.id, order.attempt, here);
+    ++finished;
+  }
+
+  void on(const give_up& order, kommander::context& here) {
+    auto ended = end_lease(order.id, order.attempt, here);
+    if (ended.attempt == attempts_max)
+      return failed.put(ended.id, ended);
+    paused.put(ended.id, ended);
+    here.send_after(std::to_string(ended.id), std::chrono::seconds{1 << ended.attempt}, retry{ended.id});
+  }
+
+  void on(const retry& timer) {
+    ready.put(timer.id, paused.get(timer.id).value());
+    paused.erase(timer.id);
+  }
+
+  counts on(const get_counts&) const {
+    return {ready.size(), leased.size(), paused.size(), failed.size(), finished};
+  }
+
+  std::vector<job> on(const list_failed& question) const {
+    std::vector<job> found;
+    for (const auto& [id, each] : failed.list(100, question.from))
+      found.push_back(each);
+    return found;
+  }
+
+private:
+  /// The number of the attempt stops a slow worker after the job has gone to another one.
+  job end_lease(std::uint64_t id, std::uint32_t attempt, kommander::context& here) {
+    auto found = leased.get(id);
+    if (!found || found->attempt != attempt)
+      throw kommander::refused{"the lease of job " + std::to_string(id) + " has ended"};
+    leased.erase(id);
+    here.cancel(std::to_string(id));
+    return *found;
+  }
+};
+KOMMANDER_FIELDS(queue, last_id, finished, ready, leased, paused, failed)
+KOMMANDER_DURABLE(queue, add, take, finish, give_up, retry, get_counts, list_failed)
+
+} // namespace example::jobs

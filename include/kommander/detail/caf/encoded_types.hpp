@@ -1,0 +1,129 @@
+/// Makes each type with an encoding (kommander/encoding.hpp) a message of CAF, without a line of the application. An `inspect` or
+/// a type id of the application has precedence.
+#pragma once
+
+#include <string>
+#include <type_traits>
+#include <typeinfo>
+
+#include "kommander/detail/caf_compat.hpp"
+#include "kommander/encoding.hpp"
+
+namespace kommander::cafx {
+
+/// Returns the name for CAF's texts.
+template <class T>
+const char* shown_name() noexcept {
+  if constexpr (detail::has_fields<T>)
+    return kommander_type_name(detail::fields_of<T>{});
+  else
+    return typeid(T).name();
+}
+
+/// Message of one signature of a typed handle. `void`: the signature has several elements.
+template <class Signature>
+struct input_of {
+  using type = void;
+};
+
+} // namespace kommander::cafx
+
+#ifdef CAF_VERSION_MAJOR
+
+namespace kommander::cafx {
+
+template <class Out, class In>
+struct input_of<Out(In)> {
+  using type = In;
+};
+
+/// CAF has the ids of all integers.
+template <class T>
+concept gets_free_id = detail::has_encoding<T> && !detail::plain_integer<T> && std::is_copy_constructible_v<T>;
+
+/// Registers a local type with the highest free id below those of the library, and returns that id.
+caf::type_id_t add_with_free_id(caf::detail::meta_object type);
+
+/// Stands for the id of `T`, which the process assigns at its start. CAF needs a constant only for types that it serializes. Ids
+/// from a hash of the name would collide in one of ten programs with a hundred types.
+template <class T>
+struct free_id {
+  operator caf::type_id_t() const { // NOLINT: implicit on purpose
+    static_cast<void>(is_registered);
+    static const auto id = [] {
+      auto type = operations_of<T>(shown_name<T>());
+      type.stringify = [](std::string& text, const void*) { text += shown_name<T>(); };
+      return add_with_free_id(type);
+    }();
+    return id;
+  }
+
+  /// Registers the type before `main`, while no thread reads CAF's table.
+  static const bool is_registered;
+};
+
+template <class T>
+const bool free_id<T>::is_registered = free_id<T>{} != caf::invalid_type_id;
+
+template <class T>
+concept has_free_id = std::is_same_v<decltype(caf::type_id<T>::value), const free_id<T>>;
+
+} // namespace kommander::cafx
+
+namespace caf {
+
+template <kommander::cafx::gets_free_id T>
+struct type_id<T> {
+  static constexpr kommander::cafx::free_id<T> value{};
+};
+
+template <kommander::cafx::has_free_id T>
+constexpr kommander::cafx::free_id<T> type_id_v<T>{};
+
+template <kommander::detail::has_fields T>
+struct type_name<T> {
+  static constexpr std::string_view value = kommander_type_name(kommander::detail::fields_of<T>{});
+};
+
+} // namespace caf
+
+#else
+
+namespace kommander::cafx {
+
+template <class In, class Out>
+struct input_of<caf::typed_mpi<type_list<In>, Out>> {
+  using type = In;
+};
+
+/// CAF knows the other types with an encoding, and needs nothing for an empty struct.
+template <class T>
+concept gets_inspect = (detail::has_fields<T> && !std::is_empty_v<T>)
+                       || detail::is_instance<T, std::optional> || detail::is_instance<T, std::variant>;
+
+} // namespace kommander::cafx
+
+namespace caf {
+
+/// The look-up finds it through the inspector. Each other `inspect` is more specialized, because of the `&&`.
+template <class Inspector, kommander::cafx::gets_inspect T>
+typename std::decay_t<Inspector>::result_type inspect(Inspector&& f, T& x) {
+  if constexpr (std::is_same_v<Inspector, detail::stringification_inspector&>) {
+    return f(meta::type_name(kommander::cafx::shown_name<T>())); // contents stay out of logs
+  } else if constexpr (kommander::cafx::is_loading<std::decay_t<Inspector>>) {
+    std::string data;
+    if (auto failed = f(data))
+      return failed;
+    auto found = kommander::decode<T>(data);
+    if (found)
+      x = std::move(found).value();
+    return kommander::cafx::loaded(found.ok());
+  } else {
+    auto data = kommander::encode(x);
+    return f(data);
+  }
+}
+
+} // namespace caf
+
+#endif

@@ -1,0 +1,502 @@
+/// Templates behind kommander/durable.hpp: they check the application's structs, and describe them without their types.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "kommander/encoding.hpp"
+
+namespace kommander {
+
+class context;
+
+template <class Message>
+struct rejected;
+
+/// Full name of a durable actor.
+struct durable_id {
+  std::string type; ///< Name in the `KOMMANDER_FIELDS` of its struct.
+  std::string name;
+
+  friend auto operator<=>(const durable_id&, const durable_id&) = default;
+};
+KOMMANDER_FIELDS(durable_id, type, name)
+
+} // namespace kommander
+
+namespace kommander::detail {
+
+/// Message or effect without its type.
+struct packed {
+  std::string type; ///< Lasting name.
+  bytes payload;
+};
+KOMMANDER_FIELDS(packed, type, payload)
+
+using table_rows = std::vector<std::pair<std::string, bytes>>;
+
+/// Rounds up, and limits the delay to 10,000 years. A negative one counts as 0.
+std::chrono::milliseconds bounded_delay(std::chrono::duration<double, std::milli> delay) noexcept;
+
+/// Surroundings of one run of a handler. Each function throws for a wrong argument.
+class turn {
+public:
+  [[nodiscard]] virtual const durable_id& self() const noexcept = 0;
+  [[nodiscard]] virtual const std::optional<durable_id>& sender() const noexcept = 0;
+  virtual std::chrono::milliseconds now() = 0;
+  virtual void send(durable_id to, packed message) = 0;
+  virtual void reply(packed message) = 0;
+  virtual void set_timer(std::string_view name, std::chrono::milliseconds delay, packed message) = 0;
+  virtual void cancel_timer(std::string_view name) = 0;
+  virtual void emit(packed effect) = 0;
+  virtual void destroy() = 0;
+
+  /// Returns the number of an empty table; never 0.
+  virtual std::uint64_t new_table() = 0;
+  virtual void drop_table(std::uint64_t table) = 0;
+  virtual std::optional<bytes> get_row(std::uint64_t table, std::string_view key) = 0;
+  virtual table_rows list_rows(std::uint64_t table, std::string_view first, std::size_t limit) = 0;
+  /// `value` unset: removes the row.
+  virtual void set_row(std::uint64_t table, std::string_view key, std::optional<bytes> value) = 0;
+
+  /// Notes that `decode` has failed. The run then fails, even if the handler catches the exception.
+  virtual void note_unreadable(const failure& why) = 0;
+
+protected:
+  ~turn() = default;
+};
+
+template <class T>
+const char* name_of() noexcept {
+  static_assert(has_fields<T>,
+                "an actor, a message or an effect is a struct with KOMMANDER_FIELDS(type, members...) after it");
+  if constexpr (has_fields<T>)
+    return kommander_type_name(fields_of<T>{});
+  else
+    return "";
+}
+
+template <class Message>
+packed pack(const Message& message) {
+  if constexpr (has_fields<Message>)
+    return {name_of<Message>(), encode(message)};
+  else
+    return {name_of<Message>(), {}};
+}
+
+template <class T>
+T value_or_throw(result<T> found) {
+  if (!found)
+    throw std::runtime_error{found.error().message};
+  return std::move(found).value();
+}
+
+template <class T>
+T unpack(const bytes& data, turn& in) {
+  auto found = decode<T>(data);
+  if (!found)
+    in.note_unreadable(found.error());
+  return value_or_throw(std::move(found));
+}
+
+// -- tables ---------------------------------------------------------------------------------------------------------
+
+void put_ordered_number(std::string& out, std::uint64_t number);
+void put_ordered_text(std::string& out, std::string_view text);
+std::uint64_t take_ordered_number(std::string_view& in);
+std::string take_ordered_text(std::string_view& in);
+
+inline constexpr std::uint64_t sign_bit = std::uint64_t{1} << 63;
+
+/// Appends bytes that compare as the keys do. All integers have eight bytes, so a later release can widen them.
+template <class Key>
+void put_ordered(std::string& out, const Key& key) {
+  if constexpr (plain_integer<Key>) {
+    put_ordered_number(out, static_cast<std::uint64_t>(key) ^ (std::is_signed_v<Key> ? sign_bit : 0));
+  } else if constexpr (fixed_enum<Key>) {
+    detail::put_ordered(out, static_cast<std::underlying_type_t<Key>>(key));
+  } else if constexpr (is_instance<Key, std::chrono::duration>) {
+    detail::put_ordered(out, key.count());
+  } else if constexpr (is_instance<Key, std::pair>) {
+    detail::put_ordered(out, key.first);
+    detail::put_ordered(out, key.second);
+  } else {
+    static_assert(std::is_same_v<Key, std::string>,
+                  "the key of a table is an integer, enumeration, duration, std::string, or a std::pair of these");
+    if constexpr (std::is_same_v<Key, std::string>)
+      put_ordered_text(out, key);
+  }
+}
+
+template <class Key>
+Key take_ordered(std::string_view& in) {
+  if constexpr (plain_integer<Key>)
+    return static_cast<Key>(take_ordered_number(in) ^ (std::is_signed_v<Key> ? sign_bit : 0));
+  else if constexpr (fixed_enum<Key>)
+    return Key{detail::take_ordered<std::underlying_type_t<Key>>(in)};
+  else if constexpr (is_instance<Key, std::chrono::duration>)
+    return Key{detail::take_ordered<typename Key::rep>(in)};
+  else if constexpr (is_instance<Key, std::pair>)
+    return Key{detail::take_ordered<typename Key::first_type>(in), detail::take_ordered<typename Key::second_type>(in)};
+  else if constexpr (std::is_same_v<Key, std::string>)
+    return take_ordered_text(in);
+  else
+    return Key{};
+}
+
+template <class Key>
+std::string ordered(const Key& key) {
+  std::string out;
+  detail::put_ordered(out, key);
+  return out;
+}
+
+template <class Key>
+Key from_ordered(std::string_view in) {
+  return detail::take_ordered<Key>(in);
+}
+
+/// Part of a table that is stored with its actor.
+struct table_head {
+  std::uint64_t number = 0; ///< 0: the table has no rows.
+  std::uint64_t size = 0;
+  std::string floor = {}; ///< No key is below it. So a queue never walks over its removed rows again.
+};
+KOMMANDER_FIELDS(table_head, number, size, floor)
+
+/// Table of bytes. It cannot be copied or assigned, because its rows would have two owners, or none.
+class table_base {
+public:
+  table_base() = default;
+  table_base(const table_base&) = delete;
+  table_base& operator=(const table_base&) = delete;
+
+  [[nodiscard]] std::uint64_t size() const noexcept {
+    return head_.size;
+  }
+
+  [[nodiscard]] bool empty() const noexcept {
+    return head_.size == 0;
+  }
+
+  void clear();
+
+  /// Returns what the actor's encoding has in the place of a field.
+  template <class Field>
+  static auto& stored_part(Field& field) {
+    if constexpr (std::is_base_of_v<table_base, Field>)
+      return static_cast<const table_base&>(field).head_;
+    else
+      return field;
+  }
+
+  /// Connects a field with its rows, if it is a table.
+  template <class Field>
+  static void attach([[maybe_unused]] Field& field, [[maybe_unused]] turn& to) {
+    if constexpr (std::is_base_of_v<table_base, Field>)
+      static_cast<table_base&>(field).turn_ = &to;
+  }
+
+protected:
+  /// Throws if the table is no member of an actor in a handler.
+  [[nodiscard]] turn& in() const;
+  [[nodiscard]] std::optional<bytes> get_row(const std::string& key) const;
+  [[nodiscard]] table_rows list_rows(const std::string& first, std::size_t limit) const;
+  void put_row(const std::string& key, bytes value);
+  bool erase_row(const std::string& key);
+
+private:
+  mutable table_head head_;
+  turn* turn_ = nullptr;
+};
+
+template <class T>
+requires std::is_base_of_v<table_base, T>
+struct check_encoding<T> {
+  static_assert(has_encoding<T>, "a table must be a direct member of a durable actor: use a std::map in other places");
+};
+
+/// An actor as it is stored: each table is only its head.
+template <class T>
+struct stored_actor {
+  T object{};
+
+  friend const char* kommander_type_name(fields_of<stored_actor>) noexcept {
+    return name_of<T>();
+  }
+
+  template <class Self, class Visit>
+  friend void kommander_fields(fields_of<stored_actor>, Self& self, Visit& visit) {
+    for_each_field(self.object, [&](const char* name, auto& field) { visit(name, table_base::stored_part(field)); });
+  }
+};
+
+// -- handlers -------------------------------------------------------------------------------------------------------
+
+template <class... Messages>
+struct message_list {
+  template <class Message>
+  static constexpr bool has = one_of<Message, Messages...>;
+};
+
+template <class T>
+concept durable_struct = requires {
+  kommander_durable_messages(fields_of<T>{});
+};
+
+template <class T>
+using messages_of = decltype(kommander_durable_messages(fields_of<T>{}));
+
+template <class T, class Message>
+concept handles_alone = requires(T& object, const Message& message) {
+  object.on(message);
+};
+
+template <class T, class Message, class Context = context>
+concept handles_with = requires(T& object, const Message& message, Context& here) {
+  object.on(message, here);
+};
+
+template <class T, class Message>
+concept handles = handles_alone<T, Message> || handles_with<T, Message>;
+
+template <class T, class Message>
+concept reads = handles_alone<const T, Message> || handles_with<const T, Message, const context>;
+
+/// Calls the handler. A read gets a constant object.
+template <class T, class Message, class Context>
+auto call_handler(T& object, const Message& message, Context& here) {
+  auto& target = static_cast<std::conditional_t<reads<T, Message>, const T&, T&>>(object);
+  if constexpr (handles_alone<T, Message>)
+    return target.on(message);
+  else if constexpr (handles_with<T, Message>)
+    return target.on(message, static_cast<std::conditional_t<reads<T, Message>, const Context&, Context&>>(here));
+}
+
+/// Result of a handler; may be `void`.
+template <class T, class Message>
+using handler_result =
+  decltype(detail::call_handler(std::declval<T&>(), std::declval<const Message&>(), std::declval<context&>()));
+
+/// First mistake in a message or its handler. Later ones may follow from it.
+enum class handler_mistake { none, no_fields, has_table, no_handler, two_handlers, wrong_answer };
+
+template <class T, class Message>
+constexpr handler_mistake mistake_of_handler() {
+  if constexpr (!has_fields<Message>)
+    return handler_mistake::no_fields;
+  else if constexpr (!std::is_copy_constructible_v<Message>)
+    return handler_mistake::has_table;
+  else if constexpr (!handles<T, Message>)
+    return handler_mistake::no_handler;
+  else if constexpr (handles_alone<T, Message> && handles_with<T, Message>)
+    return handler_mistake::two_handlers;
+  else if constexpr (!std::is_void_v<handler_result<T, Message>> && !has_encoding<handler_result<T, Message>>)
+    return handler_mistake::wrong_answer;
+  else
+    return handler_mistake::none;
+}
+
+// Only the functions `report_…` have assertions. No type or constant depends on them, so a failed one causes no further errors.
+template <class T, class Message, handler_mistake Found = mistake_of_handler<T, Message>()>
+void report_handler() {
+  static_assert(Found != handler_mistake::no_fields,
+                "this message needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
+  static_assert(Found != handler_mistake::has_table,
+                "this message cannot be copied: a table must be a direct member of a durable actor");
+  static_assert(Found != handler_mistake::no_handler, "this message needs a public handler: on(const Message&), or "
+                                                      "on(const Message&, kommander::context&)");
+  static_assert(Found != handler_mistake::two_handlers,
+                "this message has a handler with a context and one without: remove one");
+  static_assert(Found != handler_mistake::wrong_answer,
+                "the answer to this message has no encoding: return void, a struct with KOMMANDER_FIELDS, or a type of "
+                "include/reference/encoding.md");
+}
+
+template <class T, class... Messages>
+void report_definition() {
+  static_assert(has_fields<T>, "this actor needs KOMMANDER_FIELDS(type, members...) before KOMMANDER_DURABLE");
+  static_assert(std::is_default_constructible_v<T>,
+                "this actor needs a default constructor: the first message to a name finds a default object");
+  static_assert(sizeof...(Messages) > 0, "list the messages of the actor: KOMMANDER_DURABLE(account, deposit, ...)");
+  (report_handler<T, Messages>(), ...);
+}
+
+template <class T>
+void report_actor() {
+  static_assert(durable_struct<T>,
+                "this type is no durable actor: write KOMMANDER_DURABLE(type, messages...) after it");
+}
+
+template <class Receiver, class Message, bool IsListed>
+void report_message() {
+  static_assert(IsListed, "the actor does not take this message: add a handler, and list it in KOMMANDER_DURABLE");
+}
+
+template <class T, class... Messages>
+constexpr bool is_well_defined(message_list<Messages...>) {
+  return has_fields<T> && std::is_default_constructible_v<T> && sizeof...(Messages) > 0
+         && ((mistake_of_handler<T, Messages>() == handler_mistake::none) && ...);
+}
+
+/// False after a mistake, which has its own error. The caller then compiles nothing that would add errors.
+template <class T>
+constexpr bool check_actor() {
+  if constexpr (durable_struct<T>)
+    return is_well_defined<T>(messages_of<T>{});
+  else
+    return static_cast<void>(&report_actor<T>), false;
+}
+
+template <class T, class Message>
+constexpr bool check_message() {
+  if constexpr (!check_actor<T>())
+    return false;
+  else if constexpr (messages_of<T>::template has<Message>)
+    return true;
+  else
+    return static_cast<void>(&report_message<T, Message, false>), false;
+}
+
+// -- descriptions ---------------------------------------------------------------------------------------------------
+
+/// Object of the application.
+class durable_object {
+public:
+  virtual ~durable_object() = default;
+  [[nodiscard]] virtual bytes save() const = 0;
+};
+
+struct durable_handler {
+  std::string message;       ///< Lasting name.
+  bool is_rejection = false; ///< True if the handler takes `rejected<Message>`.
+  bool is_read = false;
+  /// Runs the handler, and returns its encoded answer, which is empty for `void`. `reason`: that of a rejection.
+  bytes (*run)(durable_object& object, const bytes& payload, const std::string& reason, turn& in) = nullptr;
+  result<std::string> (*json)(const bytes& payload) = nullptr; ///< Shows the message.
+};
+
+struct durable_type {
+  std::string name;
+  /// Returns the object with this state, or a default one. Its tables use `in`. Throws if it cannot read the state.
+  std::unique_ptr<durable_object> (*load)(const std::optional<bytes>& state, turn& in) = nullptr;
+  result<std::string> (*json)(const bytes& state) = nullptr; ///< Shows the state.
+  std::vector<durable_handler> handlers = {};
+  std::vector<std::string> (*fields)() = nullptr; ///< Returns the names in `KOMMANDER_FIELDS`.
+
+  /// Null: there is none.
+  [[nodiscard]] const durable_handler* find(std::string_view message, bool is_rejection = false) const noexcept;
+};
+
+/// Returns the JSON of an encoded `T`; see durable_json.hpp.
+template <class T>
+result<std::string> json_of_encoded(const bytes& data);
+
+template <class T>
+class object_of final : public durable_object {
+public:
+  [[nodiscard]] bytes save() const override {
+    return encode(stored);
+  }
+
+  static std::unique_ptr<durable_object> load(const std::optional<bytes>& state, turn& in) {
+    auto made = std::make_unique<object_of>();
+    if (state) {
+      value_reader from{state->view()};
+      detail::get_value(from, made->stored);
+      if (auto error = from.finish()) {
+        in.note_unreadable(*error);
+        throw std::runtime_error{error->message};
+      }
+    }
+    for_each_field(made->stored.object, [&](const char*, auto& field) { table_base::attach(field, in); });
+    return made;
+  }
+
+  static std::vector<std::string> fields() {
+    std::vector<std::string> names;
+    T sample{};
+    for_each_field(sample, [&](const char* name, auto&) { names.emplace_back(name); });
+    return names;
+  }
+
+  template <class Message, class Context = context>
+  static bytes run(durable_object& object, const bytes& payload, const std::string&, turn& in) {
+    Context here{in};
+    auto& own = static_cast<object_of&>(object).stored.object;
+    if constexpr (std::is_void_v<handler_result<T, Message>>)
+      return detail::call_handler(own, unpack<Message>(payload, in), here), bytes{};
+    else
+      return encode(detail::call_handler(own, unpack<Message>(payload, in), here));
+  }
+
+  template <class Message, class Context = context>
+  static bytes run_rejection(durable_object& object, const bytes& payload, const std::string& reason, turn& in) {
+    Context here{in};
+    detail::call_handler(static_cast<object_of&>(object).stored.object,
+                         rejected<Message>{unpack<Message>(payload, in), reason}, here);
+    return {};
+  }
+
+  stored_actor<T> stored;
+};
+
+template <class T, class... Messages>
+void add_handlers(durable_type& to, message_list<Messages...>) {
+  (to.handlers.push_back(
+     {name_of<Messages>(), false, reads<T, Messages>, object_of<T>::template run<Messages>, json_of_encoded<Messages>}),
+   ...);
+}
+
+template <class T, class Given>
+concept accepts_argument = requires(T& object) {
+  object.on(std::declval<Given>());
+}
+|| requires(T& object, context& here) {
+  object.on(std::declval<Given>(), here);
+};
+
+template <class T, class... Messages>
+void add_rejections(durable_type& to, message_list<Messages...>) {
+  auto add = [&]<class Message>(std::type_identity<Message>) {
+    static_assert(
+      handles<
+        T, rejected<Message>> || !(accepts_argument<T, rejected<Message>&> || accepts_argument<T, rejected<Message>&&>),
+      "the handler of a rejection takes a constant: on(const kommander::rejected<Message>&)");
+    if constexpr (handles<T, rejected<Message>>) {
+      durable_handler next{name_of<Message>(), true, reads<T, rejected<Message>>,
+                           object_of<T>::template run_rejection<Message>, json_of_encoded<Message>};
+      if (std::ranges::count(to.handlers, next.run, &durable_handler::run) == 0) // several types may take the message
+        to.handlers.push_back(std::move(next));
+    }
+  };
+  (add(std::type_identity<Messages>{}), ...);
+}
+
+/// `Receivers`: the types to which `T` may send.
+template <class T, class... Receivers>
+durable_type describe() {
+  durable_type type{name_of<T>(), object_of<T>::load, json_of_encoded<stored_actor<T>>, {}, object_of<T>::fields};
+  add_handlers<T>(type, messages_of<T>{});
+  (add_rejections<T>(type, messages_of<Receivers>{}), ...);
+  return type;
+}
+
+template <class... Types>
+std::vector<durable_type> describe_all() {
+  static_assert(sizeof...(Types) > 0, "name the types of the durable actors: spawn_durable<account>(...)");
+  if constexpr ((check_actor<Types>() && ...))
+    return {describe<Types, Types...>()...};
+  else
+    return {};
+}
+
+} // namespace kommander::detail

@@ -1,0 +1,237 @@
+/// The code and the commands of include/reference/durable-http.md and examples/ctl/actors.md, on three nodes with a failover.
+#define CAF_SUITE durable_http
+#include <caf/test/unit_test.hpp>
+
+#include "kommander/durable.hpp"
+#include "tests/support/console_page.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/openapi.hpp"
+#include "tests/support/shell.hpp"
+#include "tests/support/skip.hpp"
+#include "tests/unit/net/http/support.hpp"
+
+#include "durable_http.inc"
+
+using namespace http_test;
+
+namespace {
+
+struct bank_node {
+  test::temporary_directory folder{true};
+  test::middleman_config config;
+  caf::actor_system system{config};
+  raft_config settings;
+  raft_actor node;
+
+  void stop_now() {
+    if (auto running = std::exchange(node, raft_actor{}))
+      call(running, stop{});
+  }
+
+  ~bank_node() {
+    stop_now();
+  }
+};
+
+/// Only n3 refuses administration.
+struct three_banks {
+  three_banks() {
+    auto common = raft_config::quick();
+    common.host = test::own_address();
+    common.initial_partitions = 2;
+    for (auto i = 1; i <= 3; ++i)
+      common.initial_members +=
+        (i > 1 ? ",n" : "n") + std::to_string(i) + "@" + common.host + ":" + std::to_string(test::next_port());
+    for (std::size_t i = 0; i < 3; ++i) {
+      auto& settings = nodes[i].settings = common;
+      settings.node_name = "n" + std::to_string(i + 1);
+      settings.data_dir = nodes[i].folder / "data";
+      settings.http_port = test::next_port();
+      settings.client_port = test::next_port();
+      settings.security.clients = i < 2 ? client_rights::administration : client_rights::propose_and_read;
+      auto started = start_bank(nodes[i].system, settings);
+      if (!started)
+        CAF_FAIL(started.error().message);
+      nodes[i].node = started->node();
+    }
+    CAF_REQUIRE(test::eventually([&] { return request(1, "GET", "/v1/actors").status == 200; }));
+    described.emplace(request(1, "GET", "/openapi.json").text);
+  }
+
+  /// Compares each answer with the description.
+  web_answer request(std::size_t at, const std::string& method, const std::string& path, const std::string& body = {},
+                     const httplib::Headers& headers = {}) {
+    httplib::Client client{nodes[at].settings.host, nodes[at].settings.http_port};
+    client.set_read_timeout(std::chrono::minutes{1});
+    auto answer = read_answer(method == "GET"    ? client.Get(path)
+                              : method == "POST" ? client.Post(path, headers, body, "application/json")
+                                                 : client.Delete(path));
+    CAF_MESSAGE(method << " " << path << ": " << answer.text.substr(0, 500));
+    if (described)
+      CAF_CHECK_EQUAL(described->check(method, path, answer.status, answer.type, answer.text), "");
+    return answer;
+  }
+
+  web_answer send(const std::string& name_and_message, const std::string& body, const httplib::Headers& headers = {}) {
+    return request(0, "POST", "/v1/actors/account/" + name_and_message, body, headers);
+  }
+
+  /// Returns the ids of these dead letters, which are deposits of ann to a frozen account.
+  std::vector<std::string> make_dead_letters(std::size_t count) {
+    CAF_REQUIRE(send("ann/deposit", R"({"cents":100})").status == 200 && send("bob/freeze", "").status == 200);
+    for (std::size_t i = 0; i < count; ++i)
+      CAF_REQUIRE(send("ann/transfer", R"({"to":"bob","cents":10})").status == 200);
+    std::vector<std::string> ids;
+    CAF_REQUIRE(test::eventually([&] {
+      ids.clear();
+      for (json next = "/v1/actor-problems?kind=dead_letter&limit=1"; next.is_string();) {
+        auto page = request(2, "GET", next.get<std::string>()).content;
+        for (const auto& problem : page.at("problems"))
+          ids.push_back(problem.at("id").get<std::string>());
+        next = page.at("next");
+      }
+      return ids.size() == count;
+    }));
+    return ids;
+  }
+
+  /// Runs a command that knows only n2.
+  test::shell_result shell(const std::string& command) {
+    const auto& at = nodes[1].settings;
+    auto done = test::run_shell("PATH='" PROGRAMS "':$PATH; export KOMMANDER_NODES=" + at.host + ":"
+                                + std::to_string(at.client_port) + " NODE=http://" + at.host + ":"
+                                + std::to_string(at.http_port) + "\n{ " + command + "\n} < /dev/null");
+    CAF_MESSAGE(command << ": " << done.output);
+    return done;
+  }
+
+  bool ends(int status, const std::string& words, const std::string& arguments) {
+    auto done = shell("kommanderctl actor " + arguments);
+    return WEXITSTATUS(done.status) == status && done.says(words);
+  }
+
+  std::array<bank_node, 3> nodes;
+  std::optional<test::openapi> described;
+};
+
+bool fails(const web_answer& answer, int status, const std::string& outcome, const std::string& words) {
+  return answer.status == status && answer.content.at("outcome") == outcome && test::contains(answer.text, words);
+}
+
+struct stranger {
+  void on(const freeze&) {}
+};
+KOMMANDER_FIELDS(stranger)
+KOMMANDER_DURABLE(stranger, freeze)
+
+} // namespace
+
+CAF_TEST(an offer of a type that the node does not host is refused at the start) {
+  bank_node alone;
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  settings.data_dir = alone.folder / "data";
+  auto started = spawn_durable<account>(alone.system, settings, durable_options{}.offer_http<stranger, freeze>());
+  CAF_CHECK(!started && test::contains(started.error().message, "offer_http names the type stranger"));
+}
+
+CAF_TEST_FIXTURE_SCOPE(with_banks, three_banks)
+
+CAF_TEST(the commands of the pages work after the leader has failed) {
+  if (test::skipped(test::missing_program("curl") + test::missing_program("jq")))
+    return;
+  auto first = call(nodes[0].node, get_membership{})->self.id;
+  for (auto partition : {partition_id{1}, partition_id{2}})
+    CAF_REQUIRE(test::eventually([&] { return call(nodes[0].node, transfer_leadership{partition, first}).ok(); }));
+  nodes[0].stop_now();
+  for (const auto* page : {"/include/reference/durable-http.md", "/examples/ctl/actors.md"}) {
+    auto commands = test::commands_in(KOMMANDER_SOURCE_DIR + std::string{page});
+    CAF_CHECK(commands.size() > 5);
+    for (const auto& each : commands)
+      if (auto done = shell(each.command); done.status != 0 || !test::fits(each.output, done.output))
+        CAF_FAIL(each.command << " prints " << done.output << " instead of " << each.output);
+  }
+  CAF_CHECK(test::eventually(
+    [&] { return request(2, "GET", "/v1/actors/account/eu%2Fbob").content["state"]["balance"] == 70; }));
+}
+
+CAF_TEST(a key makes a repetition at another node safe and wrong requests change nothing) {
+  const httplib::Headers key{{"Idempotency-Key", "k"}};
+  for (std::size_t at = 0; at < 3; ++at)
+    CAF_CHECK(request(at, "POST", "/v1/actors/account/ann/deposit", R"({"cents":"5"})", key).content["answer"] == 5);
+  CAF_CHECK(fails(send("ann/deposit", R"({"cents":6})", key), 400, "not_applied", "key"));
+  CAF_CHECK(fails(send("ann/deposit", R"({"cent":6})"), 400, "not_applied", "unknown field"));
+  CAF_CHECK(fails(send("ann/transfer", R"({"to":"bob","cents":6})"), 422, "refused", "not enough money"));
+  CAF_CHECK(fails(send("ann/steal", "{}"), 404, "not_applied", "It offers deposit, freeze, transfer"));
+  CAF_CHECK(fails(request(0, "POST", "/v1/actors/vault/ann/deposit"), 404, "not_applied", "It offers none"));
+  CAF_CHECK(fails(send("a%00b/deposit", "{}"), 400, "not_applied", "name"));
+  CAF_CHECK(fails(send(std::string(513, 'a') + "/deposit", "{}"), 400, "not_applied", "512"));
+  auto large = R"({"to":")" + std::string(durable_message_bytes_max, 'x') + "\"}";
+  CAF_CHECK(fails(send("ann/transfer", large), 413, "not_applied", "transfer.to"));
+  CAF_CHECK(fails(request(0, "GET", "/v1/actors/account/bob"), 404, "not_applied", "bob"));
+  CAF_CHECK(fails(request(0, "GET", "/v1/actors/vault"), 400, "not_applied", "vault"));
+  for (std::string limit : {"", "0", "1001", "1x", "-1"})
+    CAF_CHECK(fails(request(0, "GET", "/v1/actors/account?limit=" + limit), 400, "not_applied", "1 to 1000"));
+  CAF_CHECK(fails(request(0, "GET", "/v1/actor-problems?kind=x"), 400, "not_applied", "dead_letter"));
+  CAF_CHECK(request(2, "GET", "/v1/actors/account/ann").content["state"]["balance"] == 5);
+}
+
+CAF_TEST(pages and the tool reach names with any bytes) {
+  for (std::string name : {"%1B%5Bm", "a%20b%2B%26%25", "a%2Fb", "list", "%FF"})
+    CAF_REQUIRE(send(name + "/deposit", R"({"cents":1})").status == 200);
+  auto names = json::array();
+  for (json next = "/v1/actors/account?limit=1"; next.is_string();) {
+    auto page = request(2, "GET", next.get<std::string>()).content;
+    names.insert(names.end(), page.at("names").begin(), page.at("names").end());
+    next = page.at("next");
+  }
+  CAF_CHECK_EQUAL(names.dump(), R"(["\u001b[m","a b+&%","a/b","list",{"base64":"/w=="}])");
+  CAF_CHECK_EQUAL(shell("kommanderctl actor list account").output,
+                  "\"\\u001b[m\"\na b+&%\na/b\nlist\n{\"base64\":\"/w==\"}\n");
+  CAF_CHECK_EQUAL(shell("kommanderctl actor list account --after 'a b+&%' --count 1 --json").output,
+                  "{\"name\":\"a/b\"}\n");
+  for (std::string name : {"'a b+&%'", "list", "$(printf '\\377')"})
+    CAF_CHECK(ends(0, R"("state":{"balance":1,)", "show account " + name + " --json"));
+  CAF_CHECK(ends(0, R"("actors":5,)", "types --json"));
+  CAF_CHECK(ends(1, "bob", "show account bob"));
+  CAF_CHECK(ends(1, "vault", "list vault"));
+}
+
+CAF_TEST(only an administrator retries or deletes a dead letter and each id works once) {
+  auto ids = make_dead_letters(4);
+  const std::string path = "/v1/actor-problems/";
+  CAF_CHECK(fails(request(2, "POST", path + ids[0] + "/retry"), 403, "not_applied", "administrator"));
+  CAF_CHECK(fails(request(2, "DELETE", path + ids[0]), 403, "not_applied", "administrator"));
+  CAF_CHECK(fails(request(0, "DELETE", path + "zz"), 400, "not_applied", "id"));
+  CAF_REQUIRE(send("bob/freeze", R"({"on":false})").status == 200);
+  CAF_CHECK_EQUAL(request(0, "DELETE", path + ids[0]).status, 200);
+  CAF_CHECK(ends(2, "--yes", "delete " + ids[1]));
+  CAF_CHECK(ends(0, R"({"deleted":")" + ids[1], "delete --yes --json " + ids[1]));
+  CAF_CHECK_EQUAL(request(0, "POST", path + ids[2] + "/retry").status, 200);
+  CAF_CHECK_EQUAL(request(1, "POST", path + ids[2] + "/retry").status, 404);
+  CAF_CHECK(ends(1, "Retried " + ids[3], "retry " + ids[3] + " " + ids[0]));
+  CAF_REQUIRE(test::eventually([&] { return request(0, "GET", "/v1/actors").content["types"][0]["outbox"] == 0; }));
+  CAF_CHECK(request(2, "GET", "/v1/actors/account/bob").content["state"]["balance"] == 20);
+  CAF_CHECK(request(2, "GET", "/v1/actor-problems").content["problems"].empty());
+}
+
+CAF_TEST(each view shows dead letters and the code of the page retries them after a failover) {
+  make_dead_letters(3);
+  nodes[0].stop_now();
+  test::shell_result shown;
+  CAF_REQUIRE(test::eventually([&] { return (shown = shell("kommanderctl status")).says("Dead letters of account"); }));
+  CAF_CHECK(shown.says("Figures of \"durable\"") && shown.says("DEAD LETTERS"));
+  CAF_CHECK(test::eventually([&] {
+    auto figures = json::parse(shell("kommanderctl status --json").output).at("figures").at("durable").at(0);
+    return figures.at("type") == "account" && figures.at("actors") == 2 && figures.at("dead_letters") == 3;
+  }));
+  CAF_CHECK(request(1, "GET", "/v1/status").content["figures"][0]["rows"][0]["key"] == "account");
+  CAF_CHECK(test::eventually(
+    [&] { return request(1, "GET", "/v1/cluster").content["figures"][0]["rows"][0]["values"][11] == 3; }));
+  CAF_REQUIRE(request(1, "POST", "/v1/actors/account/bob/freeze", R"({"on":false})").status == 200);
+  CAF_CHECK((retry_dead_letters({nodes[2].node, std::chrono::seconds{30}}).value() == 3));
+  CAF_CHECK(
+    test::eventually([&] { return request(2, "GET", "/v1/actors/account/bob").content["state"]["balance"] == 30; }));
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()

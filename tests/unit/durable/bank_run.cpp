@@ -1,0 +1,521 @@
+#include "tests/unit/durable/bank_run.hpp"
+
+#include <fstream>
+#include <random>
+#include <set>
+
+#include "actors/caf/copy_messages.hpp"
+#include "actors/common/entry_line.hpp"
+#include "tests/support/linearizability/checker.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/unit/durable/bank_actors.hpp"
+#include "tests/unit/durable/inspected_cluster.hpp"
+
+namespace durable_test::bank {
+
+namespace {
+
+namespace lin = linearizability;
+
+constexpr std::size_t accounts = 4;
+
+/// Longer than any repetition of a request with a key, with the small jumps of the clock.
+constexpr auto key_retention = 35s;
+
+void expect(bool condition, const std::string& otherwise) {
+  if (!condition)
+    throw testing::cluster_failure{otherwise};
+}
+
+/// One attempt of a request, as its sender sees it.
+struct attempt {
+  std::size_t account = 0;
+  order content;             ///< A read has only the id.
+  bool is_read = false;      ///< True if the message is `last_order`.
+  bool has_key = false;      ///< True if other attempts may have the same order.
+  std::uint64_t gateway = 0; ///< Node of the sender, and the number of its starts.
+  millis sent = {};
+  lin::moment invoked = 0, answered = lin::never;
+  status code = status::pending;
+  std::uint64_t answer = 0;
+};
+
+/// What the senders and the handler of effects have seen. It outlives the cluster.
+struct observations {
+  std::vector<attempt> attempts;
+  std::size_t open = 0;
+  lin::moment moment = 0;
+  std::map<std::uint64_t, std::set<std::string>> effect_ids; ///< By order.
+  std::set<std::uint64_t> confirmed;
+};
+
+// -- checks -----------------------------------------------------------------------------------------------------------
+
+void check_money(const std::vector<std::string>& names, std::vector<books> all) {
+  std::int64_t sum = 0;
+  std::multiset<std::uint64_t> begun, ended;
+  for (std::size_t i = 0; i < accounts; ++i) {
+    expect(all[i].faults.empty(), "at " + names[i] + ", " + all[i].faults);
+    for (std::size_t j = 0; j < accounts; ++j)
+      expect(all[i].sent[names[j]] == all[j].received[names[i]],
+             names[j] + " has not received the messages that " + names[i] + " has sent");
+    sum += all[i].balance;
+    begun.insert(all[i].begun.begin(), all[i].begun.end());
+    ended.insert(all[i].ended.begin(), all[i].ended.end());
+  }
+  expect(begun == ended, "a rejection, a timer or a message of a courier is lost, or has arrived twice");
+  expect(sum == opening_balance * std::int64_t{accounts}, "the sum of the money is " + std::to_string(sum));
+}
+
+/// Checks the requests to one account against the orders that it has handled.
+class request_checker {
+public:
+  request_checker(const observations& seen, std::size_t account, const books& own) : seen_{seen} {
+    for (const auto& each : seen.attempts)
+      if (each.account == account)
+        attempts_.push_back(each);
+    for (auto id : own.orders)
+      expect(places_.emplace(id, places_.size()).second, "order " + std::to_string(id) + " has taken effect twice");
+  }
+
+  void check() {
+    for (const auto& each : attempts_)
+      if (!each.is_read)
+        check_outcome(each);
+    check_order();
+    check_history();
+  }
+
+private:
+  void check_outcome(const attempt& given) const {
+    auto id = given.content.id;
+    auto name = "order " + std::to_string(id);
+    auto is_applied = places_.contains(id);
+    if (given.code == status::success)
+      expect(is_applied && place_of(given.answer) + 1 == place_of(id), name + " is answered, and lost");
+    else if (given.code == status::refused || (!given.has_key && outcome(given.code) != proposal_outcome::unknown))
+      expect(!is_applied, name + " has taken effect after the error " + std::string{to_string(given.code)});
+    auto has_effect = is_applied && given.content.what == task::transfer;
+    expect(seen_.confirmed.contains(id) || !has_effect, "the effect of " + name + " is lost");
+    expect((seen_.effect_ids.contains(id) ? seen_.effect_ids.at(id).size() : 0) == (has_effect ? 1U : 0U),
+           name + " has an effect that is not committed");
+  }
+
+  /// A request of a gateway comes after all its earlier ones that take effect, also after those with an unknown outcome.
+  void check_order() const {
+    std::map<std::uint64_t, std::size_t> reached;
+    for (const auto& each : attempts_) {
+      if (each.has_key || !(each.is_read ? each.code == status::success : places_.contains(each.content.id)))
+        continue;
+      auto before = each.is_read ? place_of(each.answer) : place_of(each.content.id) - 1;
+      expect(before >= reached[each.gateway],
+             "request " + std::to_string(each.content.id) + " has overtaken an earlier one of its sender");
+      reached[each.gateway] = each.is_read ? before : before + 1;
+    }
+  }
+
+  /// The account is a register with the id of its last order. All attempts with one key are one operation.
+  void check_history() const {
+    lin::history history;
+    std::map<std::uint64_t, lin::operation> orders;
+    for (const auto& each : attempts_) {
+      auto id = each.content.id;
+      if (each.is_read && each.code == status::success)
+        history.push_back(lin::read(0, each.answer, each.invoked, each.answered));
+      if (each.is_read || !places_.contains(id))
+        continue;
+      auto& known = orders.try_emplace(id, lin::write(0, id, each.invoked)).first->second;
+      if (each.code == status::success)
+        known = lin::swap(0, each.answer, id, known.invoked, std::min(known.answered, each.answered));
+    }
+    for (const auto& each : orders)
+      history.push_back(each.second);
+    auto verdict = lin::check(history);
+    expect(verdict.ok(), "the history is not linearizable: " + verdict.why);
+  }
+
+  [[nodiscard]] std::size_t place_of(std::uint64_t id) const {
+    expect(places_.contains(id), "an answer has shown order " + std::to_string(id) + ", which is lost");
+    return places_.at(id);
+  }
+
+  const observations& seen_;
+  std::vector<attempt> attempts_;
+  std::map<std::uint64_t, std::size_t> places_{{0, 0}}; ///< Number of orders up to each one.
+};
+
+// -- the bank ---------------------------------------------------------------------------------------------------------
+
+class bank_cluster : public observations, public inspected_cluster {
+public:
+  bank_cluster(testing::cluster_options options, millis timeout, bank_figures& figures)
+    : inspected_cluster{release(timeout), options},
+      sum{figures},
+      random_{options.seed} {
+    for (std::size_t i = 0; i < accounts; ++i)
+      names.push_back("account" + std::to_string(draw(250) * accounts + i));
+    virtual_now = [this] { return now(); };
+    is_clock_steady = [this] { return !has_jumped; };
+    present = this;
+  }
+
+  std::uint64_t draw(std::uint64_t below) {
+    return random_() % below;
+  }
+
+  template <class T>
+  T any_of(const std::vector<T>& all) {
+    return all.at(draw(all.size()));
+  }
+
+  /// Sends requests, with pauses of up to `pause`. No time passes if it is 0.
+  void load(int requests, millis pause) {
+    for (; requests > 0; --requests) {
+      send_request();
+      if (pause > 0ms && draw(3) != 0)
+        run_for(1ms * draw(static_cast<std::uint64_t>(pause.count())));
+    }
+  }
+
+  void start_node(std::size_t number) {
+    must(start(number));
+    ++starts_[number];
+  }
+
+  void advance_clock(std::size_t number, millis by) {
+    auto clock = must(call(number, get_clock{}));
+    auto later = clock.now();
+    later.time += static_cast<std::uint64_t>(by.count()) << hlc_timestamp::counter_bits;
+    must(clock.advance(later));
+    has_jumped = true;
+  }
+
+  /// Runs until no message, timer and effect remains, and returns the books.
+  std::vector<books> close_books() {
+    wait_until([this] { return open == 0; }, "each request ends");
+    auto is_settled = [this] {
+      auto known = map();
+      return std::ranges::all_of(known.operations, [](const auto& each) { return is_over(each.phase); })
+             && std::ranges::all_of(known.partitions, [](const auto& each) {
+                  return each.state == partition_state::removed || each.placement.phase == placement_phase::settled;
+                });
+    };
+    wait_until(is_settled, "each split, merge and move ends", 3min);
+    for (const auto& each : owners())
+      leader_of(each.id);
+    wait_until_quiet();
+    for (auto end = now() + 1min; counts().timers != 0; run_for(1s))
+      expect(now() < end, "a timer does not fire");
+    wait_until_quiet();
+    expect(problems().empty(), "a dead letter remains");
+    std::vector<books> all;
+    for (const auto& name : names) {
+      auto found = call<account>(name, audit{});
+      for (auto i = 0; i < 10 && !found; ++i) // the timeout is short
+        found = call<account>(name, audit{});
+      sum["timers fired"] += all.emplace_back(must(std::move(found))).expired;
+    }
+    return all;
+  }
+
+  std::vector<std::string> names;
+  bank_figures& sum;
+  bool has_jumped = false; ///< True if a clock of the log has jumped.
+  bool repeats = true;     ///< True if requests with a key are repeated.
+
+private:
+  static inline bank_cluster* present = nullptr;
+
+  static testing::durable_release release(millis timeout) {
+    present = nullptr; // a restored cluster runs handlers during its start
+    virtual_now = [] { return 0ms; };
+    is_clock_steady = [] { return false; };
+    durable_options options{.key_retention = key_retention, .timeout = timeout};
+    options.on_effect<statement>([](const statement& given, const effect_info& about) {
+      if (present == nullptr)
+        return;
+      present->effect_ids[given.id].insert(about.id);
+      if (about.failures < 3 && present->draw(5) == 0)
+        throw std::runtime_error{"the printer is busy"};
+      present->confirmed.insert(given.id);
+    });
+    return testing::release_of<account, courier>(std::move(options));
+  }
+
+  attempt next_attempt() {
+    if (repeats && !attempts.empty() && draw(4) == 0)
+      for (auto i = 0; i < 3; ++i)
+        if (auto old = attempts[attempts.size() - 1 - draw(std::min<std::size_t>(attempts.size(), 20))];
+            old.has_key && now() < old.sent + 5s)
+          return ++sum["repetitions"], attempt{old.account, old.content, false, true, 0, old.sent};
+    order content{attempts.size() + 1, static_cast<task>(draw(8) % 6), any_of(names),
+                  static_cast<std::int64_t>(1 + draw(40)), 1ms * draw(draw(2) == 0 ? 300 : 4000)};
+    auto is_read = draw(4) == 0;
+    return {draw(accounts), content, is_read, !is_read && draw(4) == 0, 0, now()};
+  }
+
+  void send_request() {
+    auto running = up();
+    running.push_back(0);
+    auto through = any_of(running);
+    auto& next = attempts.emplace_back(next_attempt());
+    next.gateway = starts_[through] * 100 + through;
+    next.invoked = ++moment;
+    ++open;
+    auto ended = [seen = static_cast<observations*>(this), at = attempts.size() - 1](const result<bytes>& found) {
+      auto& own = seen->attempts[at];
+      own.answered = ++seen->moment;
+      own.code = code_of(found);
+      own.answer = found ? decode<std::uint64_t>(*found).value() : 0;
+      --seen->open;
+    };
+    call_packed(testing::id_of_actor<account>(names[next.account]),
+                next.is_read ? detail::pack(last_order{}) : detail::pack(next.content),
+                {next.has_key ? std::optional{std::to_string(next.content.id)} : std::nullopt, through}, ended);
+  }
+
+  std::mt19937_64 random_;
+  std::map<std::size_t, std::uint64_t> starts_;
+};
+
+// -- faults -----------------------------------------------------------------------------------------------------------
+
+class troubled_bank : public bank_cluster {
+public:
+  troubled_bank(std::uint64_t seed, bank_figures& figures)
+    : bank_cluster{options_of(seed), seed % 2 == 0 ? 800ms : 6s, figures} {
+    repeats = draw(5) != 0; // the other runs have jumps of the clock beyond the retention of keys
+  }
+
+  void run() {
+    for (auto round = 0; round < 7; ++round) {
+      network->set_faults(draw(3) == 0 ? network_faults{0, 0, 0, 1ms, 5ms} : network_faults{0.02, 0.1, 0.1, 0ms, 30ms});
+      load(3, 30ms);
+      if (draw(2) == 0)
+        change_cluster();
+      load(3, 30ms);
+      break_something();
+      load(4, 400ms); // a former leader must not answer these
+      mend(draw(3) != 0);
+    }
+    network->set_faults({});
+    mend(true);
+    check();
+  }
+
+private:
+  static testing::cluster_options options_of(std::uint64_t seed) {
+    auto adjust = [seed](raft_config& config) {
+      config.proposal_timeout = seed % 3 == 0 ? 300ms : 1500ms;
+      config.learner_promotion_stable_window = 200ms;
+      if (seed % 5 < 2) { // replicas that lag need snapshots
+        config.compact_every_operations = 20;
+        config.log_tail_grace = 100ms;
+      }
+    };
+    return {.partitions = seed % 7 == 0 ? 1U : 2U, .seed = seed, .adjust = adjust};
+  }
+
+  /// Returns the leader of an account according to some node, or else any running node.
+  std::size_t likely_leader(partition_id partition) {
+    auto known = call(any_of(up()), get_leader{partition});
+    return known && known->leader.id && is_up(known->leader.id) ? std::size_t{testing::node_number{known->leader.id}}
+                                                                : any_of(up());
+  }
+
+  durable_id any_account() {
+    return testing::id_of_actor<account>(any_of(names));
+  }
+
+  /// Does not wait for the change, and ignores its refusal.
+  void change_cluster() {
+    auto all = owners();
+    if (all.empty())
+      return;
+    auto key_hash = key_hash_of(any_account());
+    auto at = draw(all.size());
+    change_partitions request = split_partition{all[at].id};
+    for (const auto& each : all)
+      if (each.range.contains(key_hash) && each.range.first != key_hash)
+        request = split_partition{each.id, key_hash};
+    if (auto choice = draw(8); choice == 0) {
+      request = set_replication_factor(static_cast<std::uint32_t>(2 + draw(2)));
+      if (nodes_ == 3 && draw(2) == 0)
+        start_node(nodes_ = add_node());
+    } else if (all.size() > 1 && (choice < 4 || all.size() > 3)) {
+      at = draw(all.size() - 1);
+      auto side = draw(2);
+      request = merge_partitions{all[at + side].id, all[at + 1 - side].id};
+    }
+    ask<change_result>(node(any_of(up())), request);
+  }
+
+  void break_something() {
+    auto all = owners();
+    auto partition = all.empty() ? partition_id{1} : any_of(all).id;
+    auto victim = draw(4) != 0 ? likely_leader(partition) : any_of(up());
+    auto may_end = up().size() > 2;
+    load(2, 4ms); // the fault meets open steps
+    switch (draw(11)) {
+      case 0: return may_end ? crash(victim) : void();
+      case 1: return may_end ? cut_power(victim) : void();
+      case 2: return isolate(victim);
+      case 3: return silence(victim);
+      case 4: return cut(any_of(up()), victim);
+      case 5: ask<operation_result>(node(victim), transfer_leadership{partition, node_id{any_of(up())}}); return;
+      case 6: return advance_clock(victim, 1ms * draw(repeats ? 2000 : 100'000));
+      case 7: return lose<node_answer>();
+      case 8: return lose<append_request>();
+      case 9: return stall_and_crash_hosts();
+      default: return draw(3) == 0 ? cut_all_power() : lose<node_call>();
+    }
+  }
+
+  void stall_and_crash_hosts() {
+    lose<append_request>();
+    for (auto i = 0; i < 3; ++i) {
+      load(2, 10ms);
+      load(2, 0ms);
+      sum["hosts crashed"] += crash_host(20ms) ? 1 : 0;
+    }
+  }
+
+  void cut_all_power() {
+    for (auto number : up())
+      cut_power(number);
+    mend(true);
+  }
+
+  void mend(bool wholly) {
+    lose<>();
+    if (wholly || draw(2) == 0)
+      heal();
+    for (std::size_t number = 1; wholly && number <= nodes_; ++number)
+      if (!is_up(number))
+        start_node(number), ++sum["restarts"];
+  }
+
+  void check() {
+    auto all = close_books();
+    check_money(names, all);
+    for (std::size_t i = 0; i < accounts; ++i)
+      request_checker{*this, i, all[i]}.check();
+    auto states = "a" + std::to_string(counts().actors);
+    auto rest = rows_after_retention(states);
+    expect(rest == states, "the rows " + rest + " remain, and not only the states " + states);
+    check_replicas();
+    for (const auto& each : attempts)
+      ++sum[each.code == status::success                      ? "answers"
+            : each.code == status::refused                    ? "refusals"
+            : outcome(each.code) == proposal_outcome::unknown ? "unknown outcomes"
+                                                              : "other errors"];
+    auto known = map();
+    for (const auto& each : known.operations)
+      sum[std::string{to_string(each.kind)} + "s"] += each.phase == operation_phase::done ? 1 : 0;
+    for (const auto& each : owners())
+      sum["partitions with moved replicas"] += each.placement.is_placed() ? 1 : 0;
+    sum["joins"] += known.roster.members.size() - 3;
+  }
+
+  std::size_t nodes_ = 3;
+};
+
+// -- a backup ---------------------------------------------------------------------------------------------------------
+
+/// Copies the partitions as `kommanderctl backup` does, while requests go on.
+class copied_bank : public bank_cluster {
+public:
+  /// With one replica of each partition, only the durable actors carry the time from one node to another.
+  copied_bank(std::uint64_t seed, bank_figures& figures)
+    : bank_cluster{{.partitions = 3,
+                    .seed = seed,
+                    .adjust = [seed](raft_config& config) { config.replication_factor = seed % 4 == 0 ? 0 : 1; }},
+                   6s,
+                   figures} {}
+
+  void back_up(const std::string& folder) {
+    network->set_faults({0, 0.1, 0.1, 0ms, 30ms});
+    load(10, 30ms);
+    std::map<partition_id, log_index> copied{{partition_id{}, {}}};
+    for (const auto& each : owners())
+      copied[each.id] = {};
+    for (auto& [partition, index] : copied) {
+      advance_clock(any_of(up()), 1ms * draw(100));
+      load(3, 30ms);
+      index = copy_state_of(partition, folder);
+    }
+    advance_clock(any_of(up()), 1ms * (200 + draw(800)));
+    std::uint64_t time = 0;
+    for (auto number : up())
+      time = std::max(time, must(call(number, get_clock{})).now().milliseconds());
+    load(30, 60ms);
+    run_for(2s); // all clocks pass the time of the backup
+    for (const auto& [partition, index] : copied)
+      copy_log_of(partition, index + 1, time, folder);
+    must(seal_backup(folder, time, must(call(1, get_status{})).machine_name));
+  }
+
+private:
+  copy_source source_of(partition_id partition) {
+    return caf::actor_cast<copy_source>(node(leader_of(partition)));
+  }
+
+  log_index copy_state_of(partition_id partition, const std::string& folder) {
+    auto source = source_of(partition);
+    std::ofstream file{state_file_of(folder, partition), std::ios::binary};
+    state_part part;
+    for (std::uint64_t offset = 0; !part.last; offset += part.data.size()) {
+      part = must(checked(await(ask<state_part>(source, copy_state{partition, 1, offset, std::size_t{1} << 20}))));
+      file << part.data.view();
+    }
+    caf::anon_send(source, end_copy{partition, 1});
+    return part.index;
+  }
+
+  void copy_log_of(partition_id partition, log_index next, std::uint64_t until, const std::string& folder) {
+    auto source = source_of(partition);
+    std::ofstream file{log_file_of(folder, partition), std::ios::binary};
+    for (auto goes_on = true; goes_on;) {
+      auto part =
+        must(checked(await(ask<log_part>(source, copy_log{partition, 2, next, std::size_t{1} << 20, false}))));
+      goes_on = !part.entries.empty();
+      for (const auto& each : part.entries)
+        if (goes_on = goes_on && each.time.milliseconds() <= until; goes_on)
+          file << to_line(each), next = each.index + 1;
+    }
+    caf::anon_send(source, end_copy{partition, 2});
+  }
+};
+
+} // namespace
+
+} // namespace durable_test::bank
+
+namespace durable_test {
+
+void run_bank(std::uint64_t seed, bank_figures& sum) {
+  bank::troubled_bank{seed, sum}.run();
+}
+
+void run_bank_backup(std::uint64_t seed, bank_figures& sum) {
+  test::temporary_directory folder{true};
+  std::vector<std::string> names;
+  {
+    bank::copied_bank old{seed, sum};
+    old.back_up(folder.path());
+    names = old.names;
+  }
+  auto log = memory_wal();
+  node_info first{node_id{1}, {"127.0.0.1", 7001}};
+  first.name = "n1";
+  must(restore_offline(log, {folder.path(), first}));
+  bank::bank_cluster restored{{.nodes = 1, .seed = ~seed, .log = [&](std::size_t) { return log; }}, 6s, sum};
+  restored.has_jumped = true;
+  restored.names = names;
+  auto all = restored.close_books();
+  bank::check_money(names, all);
+  for (const auto& each : all)
+    sum["orders in backups"] += each.orders.size();
+}
+
+} // namespace durable_test

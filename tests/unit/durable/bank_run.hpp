@@ -1,0 +1,19 @@
+/// A bank of durable actors under random faults. A run throws `cluster_failure` if a promise of durable actors is broken.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+namespace durable_test {
+
+/// Number of times that something has happened, by its name. It shows that the runs reach their cases.
+using bank_figures = std::map<std::string, std::uint64_t>;
+
+/// Requests under crashes, cuts, jumps of clocks, splits, merges and moves of replicas. Then all checks.
+void run_bank(std::uint64_t seed, bank_figures& sum);
+
+/// A backup under load with skewed clocks. Then the checks in a cluster that is restored from it.
+void run_bank_backup(std::uint64_t seed, bank_figures& sum);
+
+} // namespace durable_test

@@ -1,0 +1,61 @@
+/// The bank of bank_run.hpp finds each bug of durable.bugs. This program has copies of the host and the store with these bugs.
+#define CAF_SUITE durable_bugs
+
+#include "tests/unit/durable/bank_run.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/sim/bugs/active_bug.hpp"
+
+namespace {
+
+/// Returns the complaint of the first seed that fails with this bug. Empty: none does.
+std::string first_complaint(const char* bug, std::uint64_t seeds = 100,
+                            decltype(&durable_test::run_bank) run = durable_test::run_bank) {
+  kommander::sim::active_bug = bug;
+  durable_test::bank_figures ignored;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    try {
+      run(seed, ignored);
+    } catch (const std::exception& why) {
+      CAF_MESSAGE(bug << ", seed " << seed << ": " << why.what());
+      return why.what();
+    }
+  }
+  return {};
+}
+
+} // namespace
+
+CAF_TEST(the bank finds a missing version check) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("no-version-check"), "");
+}
+
+CAF_TEST(the bank finds an answer before the commit) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("answer-before-commit"), "");
+}
+
+CAF_TEST(the bank finds a receipt of a message that is dropped early) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("inbox-receipt-dropped-early"), "");
+}
+
+CAF_TEST(the bank finds a receipt of a batch that is dropped early) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("batch-receipt-dropped-early"), "");
+}
+
+CAF_TEST(the bank finds a host that outlives its generation) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("host-outlives-its-generation"), "");
+}
+
+CAF_TEST(the bank finds a timer that has not moved) {
+  CAF_CHECK_EQUAL(first_complaint("timer-not-moved"), "a timer does not fire");
+}
+
+CAF_TEST(a backup finds a message with an earlier time than its cause) {
+  CAF_CHECK_NOT_EQUAL(first_complaint("effect-before-its-cause", 100, durable_test::run_bank_backup), "");
+}
+
+/// It also shows that the copies are sound without a bug.
+CAF_TEST(the version check makes a host harmless that outlives its generation) {
+  CAF_CHECK_EQUAL(first_complaint("outlived-host", 8), "");
+}

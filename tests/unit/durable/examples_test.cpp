@@ -1,0 +1,410 @@
+/// The applications of examples/durable on three nodes, through crashes, power failures, cuts, splits and merges.
+#define CAF_SUITE durable_examples
+
+#include "kommander/testing/durable.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <random>
+#include <set>
+
+#include "examples/durable/bank.hpp"
+#include "examples/durable/order.hpp"
+#include "examples/durable/queue.hpp"
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace {
+
+namespace bank = example::bank;
+namespace jobs = example::jobs;
+namespace shop = example::shop;
+
+constexpr std::uint64_t seeds = 3;
+constexpr auto require = testing::cluster::require;
+
+/// Cluster that suffers a fault while requests are open. Each request has a key, and is repeated until its outcome is certain.
+class rough_cluster : public testing::basic_durable_cluster {
+public:
+  rough_cluster(testing::durable_release code, std::uint64_t seed)
+    : basic_durable_cluster{std::move(code), {.partitions = 2, .seed = seed}},
+      random_{seed},
+      rounds_{seed} {}
+
+  std::uint32_t below(std::size_t end) {
+    return static_cast<std::uint32_t>(random_() % end);
+  }
+
+  /// Sends a message now. In `suffer`, `answered` gets its answer or its refusal.
+  template <class T, class Message, class Answered>
+  void begin(const std::string& name, const Message& message, Answered answered) {
+    testing::call_options how{.key = std::to_string(++keys_)};
+    open_.push_back([=, this, first = call_later<T>(name, message, how)] {
+      auto answer = await(first);
+      for (auto tries = 0; !answer && answer.error().code != status::refused; ++tries) {
+        if (tries == 5)
+          throw testing::cluster_failure{"a request fails each time: " + answer.error().message};
+        answer = await(call_later<T>(name, message, how));
+      }
+      answered(answer);
+    });
+  }
+
+  /// Causes the next kind of fault in the partition of an actor, ends all requests, and then the fault.
+  template <class T>
+  void suffer(const std::string& name) {
+    auto partition = partition_of<T>(name);
+    auto victim = leader_of(partition);
+    run_for(std::chrono::milliseconds{below(8)});
+    switch (++rounds_ % 5) {
+      case 0: crash(victim); break;
+      case 1: cut_power(victim); break;
+      case 2: isolate(victim); break;
+      case 3: move_leader(partition, victim % 3 + 1); break;
+      default: split_or_merge<T>(name);
+    }
+    for (const auto& finish : std::exchange(open_, {}))
+      finish();
+    heal();
+    start_all();
+  }
+
+  /// Lets the timers of the next minute fire, and their messages arrive.
+  void settle() {
+    run_for(1min);
+    wait_until_quiet();
+    require(problems().empty(), "a message, timer or effect has failed");
+    check_replicas();
+  }
+
+private:
+  template <class T>
+  void split_or_merge(const std::string& name) {
+    if (auto parts = std::exchange(parts_, std::nullopt))
+      return merge(parts->first, parts->second);
+    auto source = partition_of<T>(name);
+    parts_.emplace(source, split_at<T>(name));
+  }
+
+  std::mt19937_64 random_;
+  std::uint64_t rounds_;
+  std::uint64_t keys_ = 0;
+  std::vector<std::function<void()>> open_;
+  std::optional<std::pair<partition_id, partition_id>> parts_; ///< Result of the last split, until its merge.
+};
+
+/// `Run` has the books of one seed. Its `seen` counts the cases, so that a run cannot pass by missing them.
+template <class Run>
+void run_seeds(const std::set<std::string>& cases) {
+  std::set<std::string> seen;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    try {
+      Run run{seed};
+      run.play();
+      seen.merge(run.seen);
+    } catch (const testing::cluster_failure& why) {
+      CAF_ERROR("seed " << seed << ": " << why.what());
+    }
+  }
+  for (const auto& each : cases)
+    if (!seen.contains(each))
+      CAF_ERROR("no seed has the case: " << each);
+  CAF_CHECK_EQUAL(seen.size(), cases.size());
+}
+
+// -- the bank -----------------------------------------------------------------------------------------------------------
+
+struct bank_run {
+  struct reservation {
+    std::string owner;
+    bank::reserve order;
+    std::chrono::milliseconds sent;
+  };
+
+  std::set<std::string> seen;
+  std::map<std::string, std::int64_t> owned; ///< Cents of each account, by the answers.
+  std::multiset<std::int64_t> deposits;      ///< Amounts.
+  std::map<std::string, std::int64_t> mails; ///< Amounts by the id of the effect.
+  std::vector<reservation> reservations;
+  rough_cluster nodes;
+
+  explicit bank_run(std::uint64_t seed) : nodes{release(), seed} {}
+
+  testing::durable_release release() {
+    durable_options options;
+    options.on_effect<bank::mail>(
+      [this](const bank::mail& news, const effect_info& about) { mails[about.id] = news.cents; });
+    return testing::release_of<bank::account>(options);
+  }
+
+  std::string any_name() {
+    return "customer-" + std::to_string(nodes.below(6));
+  }
+
+  void book(const std::string& from, const std::string& to, std::int64_t cents) {
+    owned[from] -= cents;
+    owned[to] += cents;
+  }
+
+  void begin_payments(const std::string& id) {
+    auto from = any_name(), to = any_name();
+    std::int64_t cents = 1 + nodes.below(100);
+    nodes.begin<bank::account>(to, bank::deposit{cents}, [=, this](const auto& answer) {
+      require(answer.ok(), "a deposit is refused");
+      owned[to] += cents;
+      deposits.insert(cents);
+    });
+    nodes.begin<bank::account>(from, bank::transfer{to, cents}, [=, this](const auto& answer) {
+      seen.insert(answer ? "transferred" : answer.error().message);
+      require(!answer || *answer >= 0, "an account is overdrawn");
+      if (answer)
+        book(from, to, cents);
+    });
+    reservation next{to, {id, 1 + cents / 2, std::chrono::milliseconds{nodes.below(3000)}}, nodes.now()};
+    nodes.begin<bank::account>(to, next.order, [=, this](const auto& answer) {
+      if (answer)
+        reservations.push_back(next);
+    });
+  }
+
+  void begin_capture(const reservation& held) {
+    auto to = any_name();
+    nodes.begin<bank::account>(held.owner, bank::capture{held.order.id, to}, [=, this](const auto& answer) {
+      seen.insert(answer ? "captured" : "expired");
+      require(answer || nodes.now() >= held.sent + held.order.lasts, "a reservation has expired early");
+      if (answer)
+        book(held.owner, to, held.order.cents);
+    });
+  }
+
+  void play() {
+    require(nodes.call<bank::account>("saver", bank::deposit{7}).ok(), "a deposit fails");
+    require(nodes.call<bank::account>("saver", bank::reserve{"long", 7, 1h}).ok(), "a reservation fails");
+    deposits.insert(7);
+    for (auto round = 0; round < 10; ++round) {
+      for (const auto& held : std::exchange(reservations, {}))
+        if (nodes.below(3) != 0)
+          begin_capture(held);
+      for (auto i = 0; i < 5; ++i)
+        begin_payments(std::to_string(round * 5 + i));
+      nodes.suffer<bank::account>(any_name());
+    }
+    nodes.settle();
+    for (const auto& [name, cents] : owned) {
+      auto found = nodes.call<bank::account>(name, bank::get_funds{});
+      require(found && found->available == cents && found->reserved == 0, name + " has wrong funds");
+    }
+    auto saved = nodes.call<bank::account>("saver", bank::get_funds{});
+    require(saved && saved->reserved == 7 && nodes.counts().timers == 1, "the long reservation is not the only one");
+    std::multiset<std::int64_t> mailed;
+    for (const auto& [id, cents] : mails)
+      mailed.insert(cents);
+    require(mailed == deposits, "the mails differ from the deposits");
+  }
+};
+
+// -- the queue ----------------------------------------------------------------------------------------------------------
+
+struct queue_run {
+  static constexpr auto lease = 2s;
+
+  struct record {
+    std::string work;
+    std::uint32_t attempts = 0;
+    std::chrono::milliseconds not_before{0}; ///< Earliest time of the next attempt.
+    bool is_finished = false;
+  };
+
+  std::set<std::string> seen;
+  std::map<std::uint64_t, record> records;
+  std::vector<jobs::job> held;
+  rough_cluster nodes;
+
+  explicit queue_run(std::uint64_t seed) : nodes{testing::release_of<jobs::queue>(), seed} {}
+
+  void begin_add(const std::string& work) {
+    nodes.begin<jobs::queue>("jobs", jobs::add{work}, [=, this](const auto& id) {
+      require(id && records.emplace(*id, record{work}).second, "a job has no id of its own");
+    });
+  }
+
+  void begin_take() {
+    nodes.begin<jobs::queue>("jobs", jobs::take{lease}, [this, sent = nodes.now()](const auto& answer) {
+      require(answer.ok(), "a take is refused");
+      if (!*answer)
+        return;
+      const auto& next = **answer;
+      auto& known = records[next.id];
+      require(next.work == known.work && !known.is_finished, "a job is unknown or finished");
+      require(next.attempt == ++known.attempts, "an attempt is lost or repeated");
+      require(nodes.now() >= known.not_before, "a job returns before the end of its lease and its pause");
+      known.not_before = sent + lease + 2s;
+      held.push_back(next);
+    });
+  }
+
+  /// The worker finishes the job, gives up, is slow, or dies.
+  void begin_end(const jobs::job& own) {
+    auto choice = nodes.below(4);
+    if (choice == 0) {
+      nodes.begin<jobs::queue>("jobs", jobs::finish{own.id, own.attempt}, [=, this](const auto& answer) {
+        seen.insert(!answer ? "too late" : own.attempt == 1 ? "finished" : "finished in a retry");
+        if (answer)
+          require(own.attempt == records[own.id].attempts && !std::exchange(records[own.id].is_finished, true),
+                  "an old lease has finished a job");
+      });
+    } else if (choice == 1) {
+      records[own.id].not_before = std::min(records[own.id].not_before, nodes.now() + 2s);
+      nodes.begin<jobs::queue>("jobs", jobs::give_up{own.id, own.attempt}, [](const auto&) {});
+    } else if (choice == 2) {
+      held.push_back(own);
+    }
+  }
+
+  jobs::counts counts() {
+    auto found = nodes.call<jobs::queue>("jobs", jobs::get_counts{});
+    require(found && found->ready + found->leased + found->paused + found->failed + found->finished == records.size(),
+            "a job is in no table, or in two");
+    return *found;
+  }
+
+  void play() {
+    for (auto i = 0; i < 30; ++i)
+      begin_add("work " + std::to_string(i));
+    auto is_over = false;
+    for (auto round = 0; !is_over; ++round) {
+      require(round < 40, "the jobs do not end");
+      for (const auto& own : std::exchange(held, {}))
+        begin_end(own);
+      for (auto i = 0; i < 15; ++i)
+        begin_take();
+      nodes.suffer<jobs::queue>("jobs");
+      nodes.run_for(std::chrono::milliseconds{nodes.below(3) == 0 ? 5000 : 0});
+      auto now = counts();
+      is_over = now.failed + now.finished == records.size();
+    }
+    nodes.settle();
+    auto failed = nodes.call<jobs::queue>("jobs", jobs::list_failed{});
+    require(failed.ok() && nodes.counts().timers == 0, "a timer has outlived its job");
+    for (const auto& each : *failed) {
+      seen.insert("failed");
+      require(!records[each.id].is_finished && records[each.id].attempts == jobs::attempts_max,
+              "a job has failed early");
+      records.erase(each.id);
+    }
+    require(std::ranges::all_of(records, [](const auto& each) { return each.second.is_finished; }), "a job is lost");
+  }
+};
+
+// -- the order ----------------------------------------------------------------------------------------------------------
+
+struct order_run {
+  struct record {
+    shop::place wanted;
+    std::string wallet = {}; ///< Empty: the order has accepted no payment.
+  };
+
+  std::set<std::string> seen;
+  std::map<std::string, std::int64_t> amounts{{"apples", 200},  {"pears", 5},   {"large van", 40},
+                                              {"small van", 1}, {"rich", 5000}, {"poor", 60}};
+  std::map<std::string, record> records;
+  std::vector<std::string> unpaid;
+  rough_cluster nodes;
+
+  explicit order_run(std::uint64_t seed) : nodes{testing::release_of<shop::order, shop::supply>(), seed} {}
+
+  const char* usually(const char* usual, const char* rare) {
+    return nodes.below(3) != 0 ? usual : rare;
+  }
+
+  void begin_place(const std::string& name) {
+    shop::place wanted{{usually("apples", "pears")}, {usually("large van", "small van")}, 1 + nodes.below(4), 50, 5};
+    records.emplace(name, record{wanted});
+    nodes.begin<shop::order>(name, wanted, [=, this](const auto& answer) {
+      require(answer.ok(), "an order is refused");
+      if (nodes.below(5) != 0)
+        unpaid.push_back(name);
+    });
+  }
+
+  void begin_pay(const std::string& name) {
+    std::string wallet = usually("rich", "poor");
+    nodes.begin<shop::order>(name, shop::pay{{wallet}}, [=, this](const auto& answer) {
+      if (answer)
+        records[name].wallet = wallet;
+      else
+        unpaid.push_back(name); // it may be too early
+    });
+  }
+
+  void book(const std::string& name, const record& known) {
+    auto found = nodes.call<shop::order>(name, shop::get_progress{});
+    require(found && (found->now == shop::phase::paid || found->now == shop::phase::cancelled),
+            name + " has not ended");
+    if (found->now == shop::phase::cancelled) {
+      seen.insert(found->why_cancelled);
+      return require(known.wallet.empty() || found->why_cancelled == known.wallet + " has too little",
+                     name + " has lost its payment");
+    }
+    seen.insert("paid");
+    require(!known.wallet.empty(), name + " is paid without a payment");
+    amounts[known.wanted.article.name] -= known.wanted.pieces;
+    amounts[known.wanted.van.name] -= 1;
+    amounts[known.wallet] -= known.wanted.cents;
+  }
+
+  void play() {
+    for (const auto& [name, amount] : amounts)
+      require(nodes.call<shop::supply>(name, shop::fill{static_cast<std::uint32_t>(amount)}).ok(), "a fill fails");
+    for (auto round = 0; round < 10; ++round) {
+      for (const auto& name : std::exchange(unpaid, {}))
+        begin_pay(name);
+      for (auto i = 0; i < 4; ++i)
+        begin_place("order-" + std::to_string(records.size()));
+      nodes.suffer<shop::supply>(usually("apples", "rich"));
+    }
+    nodes.settle();
+    nodes.settle(); // a late confirmation starts a timer
+    for (const auto& [name, known] : records)
+      book(name, known);
+    for (const auto& [name, amount] : amounts) {
+      auto found = nodes.call<shop::supply>(name, shop::get_amount{});
+      require(found && std::cmp_equal(*found, amount), name + " does not fit the paid orders");
+    }
+  }
+};
+
+} // namespace
+
+CAF_TEST(each account of the bank has what its answers say and each deposit has its mail) {
+  run_seeds<bank_run>({"transferred", "not enough money", "captured", "expired"});
+}
+
+CAF_TEST(each job of the queue is finished once or fails after its last attempt) {
+  run_seeds<queue_run>({"finished", "finished in a retry", "too late", "failed"});
+}
+
+CAF_TEST(only paid orders keep their goods and their van and their money) {
+  run_seeds<order_run>(
+    {"paid", "pears has too little", "small van has too little", "poor has too little", "the payment is overdue"});
+}
+
+CAF_TEST(an order with a refused payment frees the van and then returns the goods) {
+  testing::lone_actor<shop::order> order;
+  auto supply = testing::id_of_actor<shop::supply>;
+  CAF_CHECK(!order.call(shop::place{{"apples"}, {""}, 3, 50}));
+  CAF_CHECK(order.call(shop::place{{"apples"}, {"van"}, 3, 50}).ok());
+  CAF_CHECK(order.call(shop::confirmed{}, supply("apples")).ok());
+  CAF_CHECK(order.call(shop::confirmed{}, supply("van")).ok());
+  CAF_CHECK(order.call(shop::pay{{"ann"}}).ok());
+  CAF_CHECK(order.timers().empty());
+  CAF_CHECK(order.reject(supply("ann"), shop::take{50}, "no money").ok());
+  for (const auto& [name, amount] : {std::pair{"van", 1u}, std::pair{"apples", 3u}}) {
+    auto sent = order.sent<shop::put_back>();
+    CAF_REQUIRE_EQUAL(sent.size(), 1u);
+    CAF_CHECK(sent[0].to == supply(name) && sent[0].message.amount == amount);
+    CAF_CHECK(order.call(shop::confirmed{}, sent[0].to).ok());
+  }
+  CAF_CHECK(order.state().state.now == shop::phase::cancelled);
+}

@@ -1,0 +1,417 @@
+/// Handles of durable actors, with real threads and sockets.
+#define CAF_SUITE durable_handles
+
+#include <caf/test/unit_test.hpp>
+
+#include <atomic>
+#include <future>
+
+#include "kommander/kommander.hpp"
+#include "tests/support/noting_sink.hpp"
+#include "tests/support/ports.hpp"
+#include "tests/support/system_config.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace shop {
+
+struct deposit {
+  std::int64_t cents = 0;
+};
+KOMMANDER_FIELDS(deposit, cents)
+
+/// `call` must not take its members for those of the library's messages.
+struct note {
+  std::string code;
+  std::string timeout;
+
+  bool operator==(const note&) const = default;
+};
+KOMMANDER_FIELDS(note, code, timeout)
+
+struct notes {};
+KOMMANDER_FIELDS(notes)
+
+struct last_note {};
+KOMMANDER_FIELDS(last_note)
+
+struct own_name {};
+KOMMANDER_FIELDS(own_name)
+
+struct block {};
+KOMMANDER_FIELDS(block)
+
+enum class colour : std::uint8_t { red, green };
+
+using mixture =
+  std::map<colour, std::pair<std::variant<std::monostate, bytes, note>, std::vector<std::optional<double>>>>;
+
+struct echo {
+  mixture value;
+};
+KOMMANDER_FIELDS(echo, value)
+
+/// It also has CAF's usual lines.
+struct invoice {
+  std::int32_t number = 0;
+};
+KOMMANDER_FIELDS(invoice, number)
+
+std::atomic<int> inspections = 0;
+
+template <class Inspector>
+auto inspect(Inspector& f, invoice& x) {
+  ++inspections;
+  return cafx::inspect_each(f, x.number);
+}
+
+std::function<void()> in_block;
+
+struct account {
+  std::int64_t balance = 0;
+  std::vector<note> written;
+
+  std::int64_t on(const deposit& order) {
+    if (order.cents < 0)
+      throw refused{"a deposit is positive"};
+    return balance += order.cents;
+  }
+
+  void on(const note& next) {
+    written.push_back(next);
+  }
+
+  std::vector<note> on(const notes&) const {
+    return written;
+  }
+
+  std::optional<note> on(const last_note&) const {
+    return written.empty() ? std::nullopt : std::optional{written.back()};
+  }
+
+  std::string on(const own_name&, const context& here) const {
+    return here.name();
+  }
+
+  mixture on(const echo& asked) const {
+    return asked.value;
+  }
+
+  invoice on(const invoice& asked) const {
+    return {asked.number + 1};
+  }
+
+  void on(const block&) {
+    in_block();
+  }
+};
+KOMMANDER_FIELDS(account, balance, written)
+KOMMANDER_DURABLE(account, deposit, note, notes, last_note, own_name, echo, invoice, block)
+
+} // namespace shop
+
+CAF_BEGIN_TYPE_ID_BLOCK(shop_types, caf::first_custom_type_id)
+CAF_ADD_TYPE_ID(shop_types, (shop::invoice))
+CAF_END_TYPE_ID_BLOCK(shop_types)
+
+/// An earlier release, with the same lasting names.
+namespace old_shop {
+
+struct note {
+  std::string code;
+};
+KOMMANDER_FIELDS(note, code)
+
+struct last_note {};
+KOMMANDER_FIELDS(last_note)
+
+struct account {
+  std::optional<note> on(const last_note&) const {
+    return {};
+  }
+
+  void on(const note&) {}
+};
+KOMMANDER_FIELDS(account)
+KOMMANDER_DURABLE(account, last_note, note)
+
+struct confused {
+  void on(const note&) {}
+  void on(const shop::note&) {}
+};
+KOMMANDER_FIELDS(confused)
+KOMMANDER_DURABLE(confused, note, shop::note)
+
+} // namespace old_shop
+
+using namespace shop;
+
+namespace {
+
+struct shop_config : test::middleman_config {
+  shop_config() {
+    cafx::add_types<caf::id_block::shop_types>(*this);
+  }
+};
+
+template <class T>
+bool fails_with(const result<T>& got, status code, const std::string& words) {
+  if (!got)
+    CAF_MESSAGE(got.error().message);
+  return !got && got.error().code == code && test::contains(got.error().message, words);
+}
+
+/// Its end waits for all actors, so each test also shows that none remains.
+struct fixture {
+  fixture() {
+    config.node_name = "n1";
+    config.host = test::own_address();
+    config.port = test::next_port();
+    config.data_dir = disk / "data";
+  }
+
+  durable_node start(durable_options options = {}) {
+    auto started = spawn_durable<account>(system, config, std::move(options));
+    if (!started)
+      CAF_FAIL(started.error().message);
+    return *started;
+  }
+
+  test::temporary_directory disk{true};
+  raft_config config;
+  shop_config settings;
+  caf::actor_system system{settings};
+};
+
+/// Blocks the next handler of `block`.
+struct gate {
+  gate() {
+    in_block = [this, open = opened.get_future().share()] {
+      if (!is_entered.exchange(true))
+        entered.set_value(cafx::may_block("a handler").ok());
+      open.wait();
+    };
+  }
+
+  std::promise<void> opened;
+  std::promise<bool> entered; ///< True if the handler has a thread of its own.
+  std::atomic<bool> is_entered = false;
+};
+
+} // namespace
+
+CAF_TEST_FIXTURE_SCOPE(handle_tests, fixture)
+
+CAF_TEST(call returns each kind of answer) {
+  auto bank = start();
+  auto ann = bank.actor<account>("ann");
+  CAF_CHECK(call(ann, deposit{500}).value() == 500);
+  CAF_CHECK(!call(ann, last_note{}).value());
+  note first{"a", "b"};
+  result<done> written = call(ann, first);
+  CAF_CHECK(written.ok() && call(ann, last_note{}).value() == first);
+  CAF_CHECK(call(ann, notes{}).value() == std::vector{first});
+  CAF_CHECK(call(bank.actor(kommander::ref<account>{"bob/1"}), own_name{}).value() == "bob/1");
+  mixture mixed{{colour::green, {first, {1.5, std::nullopt}}}};
+  CAF_CHECK(call(ann, echo{mixed}).value() == mixed);
+  CAF_CHECK(fails_with(call(ann, deposit{-1}), status::refused, "a deposit is positive"));
+  for (int i = 0; i < 2; ++i)
+    CAF_CHECK(call(bank.actor<account>("ann", idempotency_key{"k"}), deposit{1}).value() == 501);
+}
+
+CAF_TEST(actors use request and ask) {
+  auto bank = start();
+  auto ann = bank.actor<account>("ann");
+  std::promise<std::string> ended;
+  system.spawn([&](caf::event_based_actor* self) {
+    auto story = std::make_shared<std::string>();
+    auto tell = [&ended, story](const std::string& text) {
+      if (std::ranges::count(*story += text + ";", ';') == 6)
+        ended.set_value(*story);
+    };
+    auto failed = [=](const caf::error& why) { tell(failure_of(why).message); };
+    self->request(ann, caf::infinite, deposit{5}).then([=](std::int64_t sum) { tell(std::to_string(sum)); }, failed);
+    self->request(ann, caf::infinite, note{"a", ""}).then([=] { tell("noted"); }, failed);
+    self->request(ann, caf::infinite, notes{})
+      .then([=](const std::vector<note>& all) { tell(all.at(0).code); }, failed);
+    ask(
+      self, ann, note{"b", ""}, [=] { tell("noted"); }, failed);
+    ask(
+      self, ann, last_note{}, [=](const std::optional<note>& last) { tell(last.value().code); }, failed);
+    ask(
+      self, ann, deposit{-1}, [=](std::int64_t) { tell("accepted"); }, failed);
+  });
+  CAF_CHECK(ended.get_future().get() == "5;noted;a;noted;b;a deposit is positive;");
+}
+
+CAF_TEST(one way messages keep their order across handles and their errors are logged) {
+  std::promise<std::string> logged;
+  test::noting_sink sink{"actors", [&](const std::string& line) {
+                           if (test::contains(line, "one-way"))
+                             logged.set_value(line);
+                         }};
+  auto bank = start();
+  caf::scoped_actor self{system};
+  std::vector<note> sent;
+  for (int i = 0; i < 1500; ++i)
+    self->send(bank.actor<account>("ann"), sent.emplace_back(note{std::to_string(i), ""}));
+  auto ann = bank.actor<account>("ann");
+  self->send(ann, deposit{-1});
+  self->send(ann, deposit{7});
+  self->receive([](std::int64_t sum) { CAF_CHECK(sum == 7); },
+                [](const caf::error&) { CAF_FAIL("an error has come"); });
+  self->request(ann, caf::infinite, notes{})
+    .receive([&](const std::vector<note>& all) { CAF_CHECK(all == sent); },
+             [](const caf::error& why) { CAF_FAIL(failure_of(why).message); });
+  auto line = logged.get_future().get();
+  CAF_CHECK(test::contains(line, "deposit to account \"ann\"") && test::contains(line, "a deposit is positive"));
+}
+
+CAF_TEST(a type with its own id and inspect keeps them) {
+  auto bank = start();
+  CAF_CHECK(call(bank.actor<account>("ann"), invoice{1}).value().number == 2);
+  auto before = inspections.load();
+  caf::message arrived;
+  CAF_REQUIRE(cafx::load(&system, cafx::save(&system, caf::make_message(invoice{7})), arrived));
+  CAF_CHECK(arrived.match_elements<invoice>() && arrived.get_as<invoice>(0).number == 7 && inspections == before + 2);
+}
+
+CAF_TEST(types with one name stay apart and an unreadable answer is lost) {
+  auto bank = start();
+  auto old = bank.actor<old_shop::account>("ann");
+  CAF_CHECK(!caf::make_message(note{}).match_elements<old_shop::note>());
+  CAF_CHECK(call(old, old_shop::note{"a"}).ok());
+  CAF_CHECK(fails_with(call(old, old_shop::last_note{}), status::result_lost, "cannot read the answer"));
+}
+
+CAF_TEST(a wrong name or key or size is refused) {
+  auto bank = start();
+  for (const auto& name : {std::string{}, std::string(durable_name_bytes_max + 1, 'x'), std::string{"a\0b", 3}}) {
+    CAF_CHECK(fails_with(call(bank.actor<account>(name), deposit{1}), status::invalid_argument, "name of an actor"));
+    auto keyed = bank.actor<account>("ann", idempotency_key{name});
+    CAF_CHECK(fails_with(call(keyed, deposit{1}), status::invalid_argument, "idempotency key"));
+  }
+  auto ann = bank.actor<account>("ann");
+  note large{std::string(durable_message_bytes_max, 'x'), ""};
+  CAF_CHECK(fails_with(call(ann, large), status::payload_too_large, "the message note"));
+  large.code.resize(durable_message_bytes_max - 16);
+  CAF_CHECK(call(ann, large).ok() && call(ann, last_note{}).value() == large);
+}
+
+CAF_TEST(wrong types and options are refused before a folder exists) {
+  auto refuses = [](const auto& got, const char* words) { return fails_with(got, status::invalid_argument, words); };
+  CAF_CHECK((refuses(spawn_durable<account, old_shop::account>(system, config), "have the name account")));
+  CAF_CHECK(refuses(spawn_durable<old_shop::confused>(system, config), "two messages with the name note"));
+  CAF_CHECK(refuses(spawn_durable<account>(system, config, {.timeout = 2h}), "timeout is 7200000 ms"));
+  CAF_CHECK(refuses(spawn_durable<account>(system, config, {.key_retention = 0s}), "key_retention is 0 ms"));
+  CAF_CHECK(refuses(connect_durable(system, {}, 0s), "timeout is 0 ms"));
+  durable_options offering;
+  offering.offer_http<old_shop::confused, old_shop::note>();
+  CAF_CHECK(refuses(spawn_durable<account>(system, config, offering), "confused"));
+  auto types = detail::describe_all<account>();
+  types[0].name.assign(durable_type_name_bytes_max + 1, 'x');
+  CAF_CHECK(refuses(detail::spawn_durable(system, config, types, {}), "129 bytes"));
+  config.payload_bytes_max = 1 << 20;
+  CAF_CHECK(refuses(spawn_durable<account>(system, config), "payload_bytes_max is 1048576"));
+  CAF_CHECK(!std::filesystem::exists(config.data_dir));
+}
+
+CAF_TEST(a node ends with its last copy and starts again in the same folder) {
+  config.http_port = test::next_port(); // its routes must not keep the node
+  caf::scoped_actor self{system};
+  for (std::int64_t round = 1; round <= 3; ++round) {
+    durable_handle<account> ann;
+    {
+      auto bank = start();
+      ann = bank.actor<account>("ann");
+      CAF_CHECK(call(ann, deposit{1}).value() == round);
+      self->monitor(ann);
+    }
+    self->receive([&](const caf::down_msg& down) { CAF_CHECK(down.source == ann.address()); });
+    CAF_CHECK(fails_with(call(ann, deposit{1}), status::stopping, "has ended"));
+    self->request(ann, caf::infinite, deposit{1})
+      .receive([](std::int64_t) { CAF_FAIL("the handle still works"); },
+               [](const caf::error& why) { CAF_CHECK(outcome(why) == proposal_outcome::not_applied); });
+  }
+  for (std::int64_t round = 4; round <= 6; ++round) // without a wait for the end
+    CAF_CHECK(call(start().actor<account>("ann"), deposit{1}).value() == round);
+}
+
+CAF_TEST(a handle ends with its last reference after its answers) {
+  auto bank = start();
+  caf::scoped_actor self{system};
+  {
+    auto ann = bank.actor<account>("ann");
+    self->monitor(ann);
+    self->send(ann, deposit{3});
+  }
+  std::string story;
+  for (int i = 0; i < 2; ++i)
+    self->receive([&](std::int64_t sum) { story += std::to_string(sum); }, [&](const caf::down_msg&) { story += "."; });
+  CAF_CHECK(story == "3.");
+}
+
+CAF_TEST(a blocked handler does not delay the log) {
+  gate door;
+  auto bank = start();
+  auto ann = bank.actor<account>("ann");
+  caf::anon_send(ann, block{});
+  CAF_CHECK(door.entered.get_future().get());
+  // The store refuses this entry, after its commit.
+  CAF_CHECK(
+    fails_with(call(bank.node(), propose{.type = "other", .payloads = "x", .key = "k"}), status::refused, "entry"));
+  CAF_CHECK(call(bank.node(), read_barrier{partition_id{1}}).ok());
+  door.opened.set_value();
+  CAF_CHECK(call(ann, deposit{1}).value() == 1);
+}
+
+CAF_TEST(the end of the node answers the open requests) {
+  gate door;
+  auto bank = start();
+  auto ann = bank.actor<account>("ann");
+  caf::scoped_actor self{system};
+  auto running = self->request(ann, caf::infinite, block{});
+  door.entered.get_future().get();
+  auto waiting = self->request(ann, caf::infinite, deposit{1});
+  caf::anon_send_exit(bank.node(), caf::exit_reason::kill);
+  std::move(running).receive([] { CAF_FAIL("the handler has returned"); },
+                             [](const caf::error& why) { CAF_CHECK(outcome(why) == proposal_outcome::unknown); });
+  std::move(waiting).receive([](std::int64_t) { CAF_FAIL("the handler has run"); },
+                             [](const caf::error& why) { CAF_CHECK(failure_of(why).code == status::stopping); });
+  door.opened.set_value();
+  CAF_CHECK(fails_with(call(bank.actor<account>("bob"), deposit{1}), status::stopping, "has ended"));
+}
+
+CAF_TEST(a client process uses the protected port) {
+  config.client_port = test::next_port();
+  config.security.mode = auth_mode::shared_secret;
+  config.security.shared_secret = std::string(32, 'n');
+  config.security.client_secret = std::string(32, 'c');
+  config.security.clients = client_rights::propose_and_read;
+  auto bank = start();
+  test::middleman_config other_settings;
+  caf::actor_system other{other_settings};
+  auto connect_with = [&](char letter, std::chrono::milliseconds timeout) {
+    client_config wanted{.nodes = {{.address = {config.host, config.client_port}}}};
+    wanted.security.security.mode = auth_mode::shared_secret;
+    wanted.security.security.shared_secret = std::string(32, letter);
+    return connect_durable(other, wanted, timeout).value();
+  };
+  auto client = connect_with('c', 30s), stranger = connect_with('x', 500ms);
+  CAF_CHECK(call(client.actor<account>("ann"), deposit{5}).value() == 5);
+  CAF_CHECK(!call(stranger.actor<account>("ann"), deposit{5}).ok());
+  CAF_CHECK(call(bank.actor<account>("ann"), deposit{5}).value() == 10);
+  CAF_CHECK(call(bank.node(), stop{}).ok());
+  // The client now tries to connect. It still ends with its last copy, and a handle does not prevent that.
+  auto ann = client.actor<account>("ann");
+  caf::scoped_actor self{other};
+  self->monitor(ann);
+  client = stranger;
+  self->receive([](const caf::down_msg&) {});
+  CAF_CHECK(fails_with(call(ann, deposit{5}), status::stopping, "has ended"));
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()

@@ -1,0 +1,430 @@
+/// What an operator sees of durable actors, and what a retry or a deletion does.
+#define CAF_SUITE durable_inspection
+
+#include "actors/durable/walks.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/unit/durable/probe.hpp"
+
+using namespace durable_test;
+
+namespace inspection_first {
+
+struct tick {};
+KOMMANDER_FIELDS(tick)
+
+/// Its constructor throws on demand.
+struct fragile {
+  static inline bool throws = false;
+
+  fragile() {
+    if (throws)
+      throw std::runtime_error{"no object today"};
+  }
+
+  std::int64_t ticks = 0;
+
+  void on(const tick&) {
+    ++ticks;
+  }
+};
+KOMMANDER_FIELDS(fragile, ticks)
+KOMMANDER_DURABLE(fragile, tick)
+
+struct meter {
+  std::int64_t ticks = 0;
+
+  void on(const tick&) {
+    ++ticks;
+  }
+};
+KOMMANDER_FIELDS(meter, ticks)
+KOMMANDER_DURABLE(meter, tick)
+
+} // namespace inspection_first
+
+namespace inspection_second {
+
+using inspection_first::tick;
+
+struct jump {
+  std::int64_t by = 0;
+};
+KOMMANDER_FIELDS(jump, by)
+
+struct meter {
+  std::int64_t ticks = 0;
+
+  void on(const jump& order) {
+    ticks += order.by;
+  }
+};
+KOMMANDER_FIELDS(meter, ticks)
+KOMMANDER_DURABLE(meter, jump)
+
+struct fragile {
+  std::int64_t ticks = 0;
+  std::int64_t more = 0;
+
+  void on(const tick&, context& here) {
+    more = 1;
+    for (std::int64_t by : {1, 10, 100})
+      here.send<meter>("m", jump{by});
+    here.send_after("later", 1min, jump{});
+  }
+
+  void on(const jump&) {}
+};
+KOMMANDER_FIELDS(fragile, ticks, more)
+KOMMANDER_DURABLE(fragile, tick, jump)
+
+} // namespace inspection_second
+
+namespace {
+
+/// `number`: as in `client`.
+template <class Request>
+result<answer_of<Request>> inspect_at(inspected_cluster& x, Request request, std::size_t number = 0) {
+  auto open = x.ask<answer_of<Request>>(x.client(number).inspector(), std::move(request));
+  CAF_REQUIRE(x.scheduler.run_until([&] { return open->done(); }, 1min));
+  return open->value ? result<answer_of<Request>>{*open->value} : failure_of(*open->error);
+}
+
+std::vector<std::string> all_names(inspected_cluster& x, std::size_t limit, std::size_t number) {
+  std::vector<std::string> names;
+  for (std::optional<std::string> after{std::in_place}; after;) {
+    auto page = must(inspect_at(x, list_actors{"probe", *after, limit}, number));
+    CAF_REQUIRE(page.next ? page.names.size() == limit : page.names.size() <= limit && !page.names.empty());
+    names.insert(names.end(), page.names.begin(), page.names.end());
+    after = page.next;
+  }
+  return names;
+}
+
+std::vector<std::string> make_probes(probe_cluster& x, int count) {
+  std::vector<std::string> names{"p", "p\x01", "p/1", "\xff"};
+  for (auto i = 4; i < count; ++i)
+    names.push_back("p" + std::to_string(i));
+  for (const auto& name : names)
+    x.call_later<probe>(name, note{"a"});
+  x.wait_until([&] { return x.counts().actors == names.size(); }, "all actors exist");
+  std::ranges::sort(names);
+  return names;
+}
+
+/// Returns the sums over the running nodes, as "name value" for those that are not 0.
+std::string figures_of(inspected_cluster& x, const std::string& type) {
+  std::vector<figure_table> sum;
+  for (auto number : x.up())
+    add_figures(sum, must(x.call(number, get_status{.brief = true})).application.tables);
+  auto row = std::ranges::find(sum.at(0).rows, type, &figure_row::key);
+  CAF_REQUIRE(row != sum[0].rows.end());
+  std::string text;
+  for (std::size_t i = 0; i < row->values.size(); ++i)
+    if (auto name = sum[0].columns[i].name; row->values[i] != 0 && name != "handler_seconds_total")
+      text += (text.empty() ? "" : ", ") + name + " " + std::to_string(static_cast<int>(row->values[i]));
+  return text;
+}
+
+std::string findings_of(inspected_cluster& x) {
+  std::string text;
+  auto found = must(x.call(x.up().front(), get_diagnosis{}));
+  for (const auto& each : found.findings)
+    if (each.code == finding_code::application_problem)
+      text += each.text + "\n";
+  CAF_MESSAGE(text);
+  return text;
+}
+
+bool mentions(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
+
+void await_problems(inspected_cluster& x, std::size_t count) {
+  x.wait_until([&] { return x.run_for(100ms), x.problems().size() == count; }, std::to_string(count) + " problems",
+               5min);
+}
+
+/// Gives ann a dead letter and a failing effect.
+void make_problems(probe_cluster& x) {
+  x.failing = {"bad"};
+  must(x.run(x.ann, [&](probe&, context& here) {
+    here.send<probe>(x.bob, note{"bad"});
+    here.emit(mail{"bad"});
+    here.send_after("far", 24h, note{"far"});
+  }));
+  await_problems(x, 2);
+}
+
+} // namespace
+
+CAF_TEST(pages have each actor with a state once and in order) {
+  probe_cluster x;
+  CAF_CHECK(must(inspect_at(x, list_actors{"probe"})).names.empty());
+  auto names = make_probes(x, 30);
+  x.notes("only read");
+  must(x.call<probe>("gone", note{"a"}));
+  must(x.run("gone", [](probe&, context& here) { here.destroy(); }));
+  for (std::size_t limit : {1, 7, 30, 1000})
+    for (std::size_t number : {0, 2})
+      CAF_CHECK(all_names(x, limit, number) == names);
+  CAF_CHECK((must(inspect_at(x, list_actors{"probe", "p8a", 1})).names.at(0) == "p9"));
+}
+
+CAF_TEST(lists stay complete while partitions split and merge) {
+  probe_cluster x;
+  auto names = make_probes(x, 40);
+  auto lists = 0;
+  auto during = [&](const change_partitions& change) {
+    auto open = x.ask<change_result>(x.node(x.leader_of(partition_id{})), change);
+    for (; !open->done(); ++lists)
+      CAF_REQUIRE(all_names(x, lists % 4 < 2 ? 1000 : 15, lists % 2 * 3) == names);
+    for (std::size_t number : {0, 3}) {
+      CAF_REQUIRE(all_names(x, 1000, number) == names);
+      CAF_CHECK((must(inspect_at(x, count_actors{}, number)).types.at(0).actors == 40u));
+    }
+    return must(checked(x.await(open))).partition;
+  };
+  x.network->set_faults({.delay_min = 1ms, .delay_max = 5ms});
+  auto third = during(split_partition{x.first});
+  auto fourth = during(split_partition{x.second});
+  during(merge_partitions{x.second, third});
+  during(merge_partitions{fourth, x.second});
+  during(merge_partitions{x.first, fourth});
+  CAF_CHECK_GREATER(lists, 5);
+}
+
+CAF_TEST(a count has each hash once whatever its map says) {
+  partition_map halves;
+  for (std::uint32_t first : {0, 100}) {
+    auto& each = halves.partitions.emplace_back();
+    each.routed = true;
+    each.range.first = first;
+  }
+  // Each partition has one actor.
+  auto count = [](const partition_map& map, const std::vector<hash_range>& owners) {
+    durable::count_walk walk{map};
+    while (auto next = walk.next())
+      for (auto keys : owners)
+        if (keys.contains(next->keys.first))
+          walk.take(*next, {keys.first, keys.last, {{"a!probe", 1}}});
+    return walk.counts().types.at(0).actors;
+  };
+  for (const auto& map : {halves, partition_map{}}) {
+    CAF_CHECK((count(map, {{0, key_hash_max}}) == 1));
+    CAF_CHECK((count(map, {{0, 49}, {50, 149}, {150, key_hash_max}}) == 3));
+  }
+}
+
+CAF_TEST(an actor shows its state and its open work) {
+  probe_cluster x;
+  must(x.run(x.ann, [](probe& self, context& here) {
+    self.notes = {"a"};
+    here.send_after("old", 1h, note{});
+    here.destroy();
+  }));
+  CAF_CHECK(code_of(inspect_at(x, show_actor{{"probe", x.ann}})) == status::not_found);
+  must(x.run(x.ann, [](probe& self, context& here) {
+    self.notes = {"b\"c"};
+    here.send_after("one", 1h, note{});
+    here.send_after("two", 1h, note{});
+  }));
+  auto entries = x.entries(x.first);
+  auto shown = must(inspect_at(x, show_actor{{"probe", x.ann}}, 1));
+  CAF_CHECK(shown.state.starts_with(R"({"notes":["b\"c"],"rows":)"));
+  CAF_CHECK(shown.timers == 2 && shown.outbox == 0 && shown.state_bytes > 3);
+  CAF_CHECK_EQUAL(x.entries(x.first), entries);
+}
+
+CAF_TEST(wrong requests get a clear error) {
+  probe_cluster x;
+  auto is_invalid = [&](auto request, const char* words) {
+    auto found = inspect_at(x, request);
+    return code_of(found) == status::invalid_argument && says(found, words);
+  };
+  CAF_CHECK((is_invalid(list_actors{"prob"}, "\"prob\": use one of probe")));
+  CAF_CHECK((is_invalid(list_problems{"prob"}, "use one of probe")));
+  CAF_CHECK((is_invalid(show_actor{{"prob", "ann"}}, "use one of probe")));
+  CAF_CHECK((is_invalid(list_actors{}, "the name of a type has 0 bytes")));
+  CAF_CHECK((is_invalid(show_actor{{"probe", std::string(513, 'a')}}, "513 bytes")));
+  for (std::size_t limit : {0, 1001})
+    CAF_CHECK((is_invalid(list_actors{"probe", {}, limit}, "1 to 1000")
+               && is_invalid(list_problems{.limit = limit}, "1 to 1000")));
+  for (const auto* id : {"", "zz", "640", "640000000000000000", "61700061000000000000000000"})
+    CAF_CHECK((is_invalid(delete_problem{id}, "names no problem")));
+  CAF_CHECK((is_invalid(list_problems{.after = "x"}, "`after`")));
+  CAF_CHECK((says(inspect_at(x, show_actor{{"probe", "nix"}}), "probe \"nix\" does not exist")));
+  auto garbage = must(x.call(1, query{.payload = encode(durable::store_question{bytes{"?"}}), .key = "k"}));
+  CAF_CHECK(must(decode<durable::answer>(garbage.answer)).code != status::success);
+}
+
+CAF_TEST(problems have their facts and pass filters) {
+  probe_cluster x;
+  make_problems(x);
+  auto all = x.problems();
+  const auto &dead = all[0], &effect = all[1];
+  CAF_CHECK(dead.kind == problem_kind::dead_letter && dead.actor.name == x.ann && dead.receiver.name == x.bob);
+  CAF_CHECK(dead.message == "note" && dead.reason == "no bad" && dead.time > 0ms);
+  CAF_CHECK_EQUAL(dead.content, R"({"text":"bad","ballast":""})");
+  CAF_CHECK(effect.kind == problem_kind::failing_effect && effect.message == "mail" && effect.attempts > 0);
+  CAF_CHECK(effect.content == R"({"text":"bad"})" && mentions(effect.reason, "no bad"));
+  x.run_for(1min);
+  x.fail_over(x.ann);
+  auto later = must(inspect_at(x, list_problems{"probe", problem_kind::failing_effect}, 1)).problems;
+  CAF_CHECK(later.size() == 1 && later[0].id == effect.id && later[0].attempts > effect.attempts);
+  auto page = must(inspect_at(x, list_problems{.limit = 1}));
+  CAF_REQUIRE(page.problems.size() == 1 && page.next == dead.id);
+  page = must(inspect_at(x, list_problems{.after = dead.id, .limit = 1}));
+  CAF_CHECK(page.problems.at(0).id == effect.id && !page.next);
+  CAF_CHECK((must(inspect_at(x, list_problems{.kind = problem_kind::waiting_timer})).problems.empty()));
+}
+
+CAF_TEST(a retry and a deletion work once and end their findings) {
+  probe_cluster x;
+  make_problems(x);
+  auto findings = findings_of(x);
+  CAF_CHECK(mentions(findings, "Dead letters of probe on n") && mentions(findings, "Failing effects of probe on n"));
+  CAF_CHECK(mentions(findings, "the message note of probe \"" + x.ann + "\" to probe \"" + x.bob + "\": no bad"));
+  auto all = x.problems();
+  CAF_CHECK((inspect_at(x, delete_problem{all[1].id}, 2).ok()));
+  auto mails = x.mails.size();
+  x.failing.clear();
+  CAF_CHECK((inspect_at(x, retry_problem{all[0].id}, 3).ok()));
+  for (const auto& each : all)
+    CAF_CHECK(code_of(x.retry(each)) == status::not_found && code_of(x.discard(each)) == status::not_found);
+  x.run_for(1min);
+  CAF_CHECK(x.notes(x.bob) == "bad" && x.mails.size() == mails && x.problems().empty());
+  CAF_CHECK_EQUAL(findings_of(x), "");
+}
+
+CAF_TEST(large problems make short pages and none is lost) {
+  probe_cluster x{{.nodes = 1}};
+  x.failing = {"bad"};
+  for (std::size_t i = 0; i < 60; ++i)
+    must(x.run(i % 2 == 0 ? x.ann : x.bob, [i](probe&, context& here) {
+      here.send<probe>("sink", note{"bad", std::string(i < 40 ? 60'000 : 500'000, 'x')});
+    }));
+  x.wait_until_quiet();
+  auto page = must(inspect_at(x, list_problems{.limit = 1000}));
+  CAF_CHECK(page.next && page.problems.size() < 40);
+  auto all = x.problems();
+  std::set<std::string> ids;
+  for (const auto& each : all)
+    ids.insert(each.id);
+  CAF_CHECK(all.size() == 60 && ids.size() == 60);
+  CAF_CHECK_EQUAL(std::ranges::count(all, "", &actor_problem::content), 20);
+}
+
+CAF_TEST(a list passes over large states) {
+  probe_cluster x{{.nodes = 1}};
+  std::vector<std::string> names;
+  for (auto i = 10; i < 22; ++i)
+    must(x.call<probe>(names.emplace_back(x.name_in(x.first, "big" + std::to_string(i))),
+                       note{std::string(500'000, 'x')}));
+  for (const auto& name : names)
+    must(x.call<probe>(name, note{std::string(500'000, 'y')}));
+  CAF_CHECK(all_names(x, 1000, 0) == names);
+}
+
+CAF_TEST(the figures of the nodes add up and wake no partition) {
+  probe_cluster x;
+  CAF_CHECK_EQUAL(figures_of(x, "probe"), "");
+  make_problems(x);
+  x.wait_until(
+    [&] { return mentions(figures_of(x, "probe"), "timers 1, effects 1, failing_effects 1, dead_letters 1"); },
+    "the figures have the problems");
+  must(x.discard(x.problems().at(1)));
+  must(x.call<probe>(x.bob, note{"a"}));
+  x.run_for(5min);
+  CAF_REQUIRE(x.is_quiescent(x.first) && x.is_quiescent(x.second));
+  CAF_CHECK_EQUAL(figures_of(x, "probe"), "actors 2, messages_total 3, timers 1, dead_letters 1");
+  auto metrics = must(x.call(x.leader_of(x.first), get_metrics{})).text;
+  CAF_CHECK(mentions(metrics, "kommander_app_durable_dead_letters{type=\"probe\"} 1"));
+  CAF_CHECK(mentions(findings_of(x), "1 message has failed"));
+  CAF_CHECK(x.is_quiescent(x.first) && x.is_quiescent(x.second));
+  x.fail_over(x.ann);
+  x.split_at<probe>(x.ann);
+  x.run_for(1min);
+  auto moved = figures_of(x, "probe");
+  CAF_CHECK(moved.starts_with("actors 2, ") && moved.ends_with("timers 1, dead_letters 1"));
+}
+
+CAF_TEST(an older leader names what waits and a repeated deletion spares the next message) {
+  namespace first = inspection_first;
+  namespace second = inspection_second;
+  auto older = testing::release_of<first::fragile, first::meter>();
+  auto newer = testing::release_of<second::fragile, second::meter>();
+  inspected_cluster x{newer, {.partitions = 2}};
+  x.install(3, older);
+  std::string sender = "s";
+  while (x.partition_of<second::fragile>(sender) == x.partition_of<second::meter>("m"))
+    sender += '+';
+  x.move_leader(x.partition_of<second::meter>("m"), 3);
+  x.move_leader(x.partition_of<second::fragile>(sender), 1);
+  must(x.call<second::fragile>(sender, first::tick{}));
+  await_problems(x, 1);
+  auto oldest = x.problems().at(0);
+  CAF_CHECK(oldest.kind == problem_kind::waiting_message && oldest.receiver.name == "m");
+  CAF_CHECK_EQUAL(oldest.content, R"({"by":1})");
+  CAF_CHECK((must(inspect_at(x, show_actor{{"fragile", sender}})).outbox == 3u));
+  must(x.discard(oldest));
+  await_problems(x, 1);
+  CAF_CHECK(code_of(x.discard(oldest)) == status::not_found);
+
+  x.move_leader(x.partition_of<second::fragile>(sender), 3);
+  CAF_CHECK((code_of(inspect_at(x, show_actor{{"fragile", sender}})) == status::unknown_fields));
+  await_problems(x, 2);
+  x.run_for(1min);
+  auto findings = findings_of(x);
+  CAF_CHECK(mentions(findings, "Waiting messages of fragile on n3") && mentions(findings, "to meter \"m\": "));
+  CAF_CHECK(mentions(findings, "Waiting timers of fragile on n3") && mentions(findings, "the message jump in a timer"));
+  auto counts = x.counts();
+  CAF_CHECK(counts.outbox == 2 && counts.waiting_messages == 1 && counts.timers == 1 && counts.waiting_timers == 1);
+  x.install(3, newer);
+  await_problems(x, 0);
+  x.wait_until_quiet();
+  CAF_CHECK((must(inspect_at(x, show_actor{{"meter", "m"}})).state == R"({"ticks":110})"));
+}
+
+CAF_TEST(a constructor that throws costs one question) {
+  using inspection_first::fragile;
+  inspected_cluster x{testing::release_of<fragile>()};
+  must(x.call<fragile>("f", inspection_first::tick{}));
+  fragile::throws = true;
+  auto shown = inspect_at(x, show_actor{{"fragile", "f"}});
+  fragile::throws = false;
+  CAF_CHECK(says(shown, "no object today"));
+  CAF_CHECK((must(inspect_at(x, show_actor{{"fragile", "f"}})).state == R"({"ticks":1})"));
+}
+
+CAF_TEST(a request ends without a majority and with its node) {
+  probe_cluster x;
+  x.crash(2);
+  x.crash(3);
+  for (std::size_t number : {0, 1})
+    CAF_CHECK((!inspect_at(x, count_actors{}, number) && !inspect_at(x, list_actors{"probe"}, number)));
+  auto open = x.ask<actor_page>(x.client(1).inspector(), list_actors{"probe"});
+  x.run_for(100ms);
+  CAF_REQUIRE(!open->done());
+  x.crash(1);
+  x.scheduler.settle();
+  CAF_CHECK(open->error.has_value());
+}
+
+CAF_TEST(the report of the application follows that of the actors) {
+  probe_cluster x{{}, {.report = [] { return application_report{{{"own", "key", {}}}, {{"Own", "text", ""}}}; }}};
+  auto report = must(x.call(1, get_status{})).application;
+  CAF_CHECK(report.tables.at(0).name == "durable" && report.tables.at(1).name == "own" && report.problems.size() == 1);
+}
+
+CAF_TEST(the report names a slow handler and counts without a type) {
+  std::chrono::steady_clock::time_point start{};
+  durable::activity::view work{{}, {}, {{partition_id{7}, {"probe", "ann"}, "note", start}}};
+  CAF_CHECK((durable::report_of({}, work, {}, {}, start + 10s).problems.empty()));
+  auto problems = durable::report_of({}, work, {{"", 5}}, {}, start + 12s).problems;
+  CAF_REQUIRE_EQUAL(problems.size(), 2u);
+  CAF_CHECK(mentions(problems[0].subject, "partition 7"));
+  CAF_CHECK(mentions(problems[0].text, "probe \"ann\" has handled note for 12 s"));
+  CAF_CHECK(mentions(problems[1].text, "5 rows"));
+}

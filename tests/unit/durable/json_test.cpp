@@ -1,0 +1,220 @@
+/// JSON of the application's types, in both directions, and its schemas.
+#define CAF_SUITE durable_json
+#include <caf/test/unit_test.hpp>
+
+#include <cmath>
+#include <random>
+
+#include "actors/durable/json.hpp"
+#include "kommander/durable.hpp"
+#include "tests/support/openapi.hpp"
+#include "tests/support/text.hpp"
+
+namespace json_types {
+
+using namespace kommander;
+
+enum class colour : std::uint8_t { red, green };
+
+struct item {
+  std::string what = "apple";
+  std::int8_t count = 1;
+  friend auto operator<=>(const item&, const item&) = default;
+};
+KOMMANDER_FIELDS(item, what, count)
+
+struct order {
+  std::vector<item> items;
+  std::uint64_t id = 7;
+  item gift = {"card", 2};
+};
+KOMMANDER_FIELDS(order, items, id, gift)
+
+struct tree {
+  std::vector<tree> below;
+};
+KOMMANDER_FIELDS(tree, below)
+
+struct wordy {
+  std::string text = std::string(1000, 'x');
+};
+KOMMANDER_FIELDS(wordy, text)
+
+struct shelf {
+  std::int64_t version = 3;
+  table<std::string, item> stock;
+};
+KOMMANDER_FIELDS(shelf, version, stock)
+
+struct everything {
+  bool flag = true;
+  colour paint = colour::green;
+  log_index index{300};
+  std::chrono::milliseconds pause{100};
+  double real = 1.5;
+  bytes raw = bytes::copy("\xff");
+  hlc_timestamp time{std::uint64_t{17} << hlc_timestamp::counter_bits, 3};
+  kommander::ref<shelf> other{"bob"};
+  std::optional<std::optional<int>> maybe{std::in_place};
+  std::pair<int, bool> both{1, true};
+  std::set<item> items{{}};
+  std::map<std::string, int> named{{"a", 1}};
+  std::map<int, std::optional<double>> numbered{{-2, std::nullopt}};
+  std::map<bool, int> listed{{true, 1}};
+  std::vector<std::variant<item, int, std::monostate>> choices{item{}, 9, std::monostate{}};
+};
+KOMMANDER_FIELDS(everything, flag, paint, index, pause, real, raw, time, other, maybe, both, items, named, numbered,
+                 listed, choices)
+
+template <class T>
+std::string shown(const T& value) {
+  return detail::json_of_encoded<T>(encode(value)).value();
+}
+
+template <class T>
+result<bytes> taken(const std::string& text) {
+  return durable::encoded_of_json(detail::shape_of<T>, text, durable_message_bytes_max);
+}
+
+/// Returns the JSON of what the text means, or the error.
+template <class T>
+std::string again(const std::string& text) {
+  auto found = taken<T>(text);
+  return found ? detail::json_of_encoded<T>(*found).value() : found.error().message;
+}
+
+template <class T>
+bool refuses(const std::string& text, const std::string& words) {
+  auto found = taken<T>(text);
+  CAF_MESSAGE((found ? "accepted" : found.error().message));
+  return !found && found.error().code == status::invalid_argument && test::contains(found.error().message, words);
+}
+
+template <class T>
+std::string difference(const std::string& text, durable::schema_use use = durable::schema_use::answer) {
+  return test::openapi{"{}"}.difference(nlohmann::json::parse(durable::schema_of_shape(detail::shape_of<T>, use)),
+                                        nlohmann::json::parse(text), "value");
+}
+
+std::string tree_text(std::size_t levels) {
+  return levels == 1 ? R"({"below":[]})" : R"({"below":[)" + tree_text(levels - 1) + "]}";
+}
+
+CAF_TEST(each type has the JSON of the page in both directions and fits its schema) {
+  const std::string text =
+    R"({"flag":true,"paint":1,"index":300,"pause":100,"real":1.5,"raw":{"base64":"/w=="},"time":"17.0@3",)"
+    R"("other":{"name":"bob"},"maybe":[null],"both":{"first":1,"second":true},"items":[{"what":"apple","count":1}],)"
+    R"("named":{"a":1},"numbered":{"-2":null},"listed":[{"key":true,"value":1}],)"
+    R"("choices":[{"item":{"what":"apple","count":1}},{"1":9},{"monostate":{}}]})";
+  CAF_CHECK_EQUAL(shown(everything{}), text);
+  CAF_CHECK(taken<everything>(text).value() == encode(everything{}));
+  CAF_CHECK(taken<everything>("{}").value() == encode(everything{}));
+  CAF_CHECK_EQUAL(difference<everything>(text), "");
+  CAF_CHECK_EQUAL(difference<everything>("{}", durable::schema_use::request), "");
+  CAF_CHECK(test::contains(difference<everything>("{}"), "lacks the field"));
+  CAF_CHECK(test::contains(difference<order>(R"({"id":true})", durable::schema_use::request), "integer"));
+}
+
+CAF_TEST(missing fields and older data have the defaults of their struct) {
+  CAF_CHECK_EQUAL(again<order>(R"({"items":[{"count":5}]})"),
+                  R"({"items":[{"what":"apple","count":5}],"id":7,"gift":{"what":"card","count":2}})");
+  auto older = encode(tree{}); // one field, which is an empty list
+  CAF_CHECK((detail::json_of_encoded<order>(older).value() == shown(order{})));
+  CAF_CHECK(detail::json_of_encoded<tree>(encode(order{})).error().code == status::unknown_fields);
+  CAF_CHECK(detail::json_of_encoded<order>(bytes::copy("\x03\x7f")).error().code == status::invalid_argument);
+}
+
+CAF_TEST(a table shows only its size) {
+  detail::stored_actor<shelf> state;
+  detail::table_base::stored_part(state.object.stock) = {5, 12, "floor"};
+  CAF_CHECK_EQUAL(shown(state), R"({"version":3,"stock":{"rows":12}})");
+}
+
+CAF_TEST(numbers keep all their bits) {
+  CAF_CHECK_EQUAL(again<std::uint64_t>("18446744073709551615"), "18446744073709551615");
+  CAF_CHECK_EQUAL(again<std::int64_t>("-9223372036854775808"), "-9223372036854775808");
+  CAF_CHECK_EQUAL(again<std::int64_t>(R"("9007199254740993")"), "9007199254740993");
+  for (const auto* text : {"18446744073709551616", "-1", "1.0", "1e3", R"("")", R"("1 ")", R"("+1")", "null"})
+    CAF_CHECK(refuses<std::uint64_t>(text, "must be a whole number from 0 to 18446744073709551615"));
+  CAF_CHECK(refuses<std::int64_t>("9223372036854775808", "must be a whole number"));
+  for (std::string text : {R"("NaN")", R"("Infinity")", R"("-Infinity")", "-0.0", "0.1", "5e-324"}) {
+    CAF_CHECK_EQUAL(again<double>(text), text);
+    CAF_CHECK_EQUAL(difference<double>(text), "");
+  }
+  CAF_CHECK(std::isnan(decode<double>(taken<double>(R"("NaN")").value()).value()));
+  CAF_CHECK(refuses<double>("1e999", "overflow"));
+}
+
+CAF_TEST(bytes that are not UTF8 survive as values and as keys) {
+  for (std::string text : {"\xff", "a\xc3", "\xed\xa0\x80", "\xc0\x80"})
+    CAF_CHECK(shown(text).starts_with(R"({"base64":)") && taken<std::string>(shown(text)).value() == encode(text));
+  CAF_CHECK_EQUAL(shown(std::string("\"\n\0\xef\xbf\xbd", 6)), "\"\\\"\\n\\u0000\xef\xbf\xbd\"");
+  using names = std::map<std::string, int>;
+  const names mixed{{"a", 1}, {"\xff", 2}};
+  CAF_CHECK_EQUAL(shown(mixed), R"([{"key":"a","value":1},{"key":{"base64":"/w=="},"value":2}])");
+  CAF_CHECK(taken<names>(shown(mixed)).value() == encode(mixed));
+  CAF_CHECK_EQUAL(difference<names>(shown(mixed)), "");
+  CAF_CHECK(refuses<std::string>("\"\xff\"", "not valid JSON"));
+}
+
+CAF_TEST(sets and maps take any order but no key twice) {
+  using numbers = std::map<int, int>;
+  using falling = std::set<int, std::greater<>>;
+  CAF_CHECK_EQUAL(again<numbers>(R"({"10":1,"9":2,"-1":3})"), R"({"-1":3,"9":2,"10":1})");
+  CAF_CHECK_EQUAL(again<falling>("[1,3,2]"), "[3,2,1]");
+  CAF_CHECK(refuses<falling>("[1,3,1]", "a key twice"));
+  CAF_CHECK(refuses<numbers>(R"({"1":1,"01":2})", "a key twice"));
+  CAF_CHECK(refuses<item>(R"({"count":1,"count":100})", R"(the name "count" twice)"));
+}
+
+CAF_TEST(an error names the place and the rule) {
+  const std::pair<const char*, const char*> wrong_orders[] = {
+    {R"({"items":[{},{"count":128}]})", "order.items[1].count is 128, but must be a whole number from -128 to 127"},
+    {R"({"gift":{"wat":1}})", R"(order.gift has the unknown field "wat", but it takes the fields what, count)"},
+    {R"({"items":{}})", "order.items is an object, but must be an array"},
+    {R"({"gift":null})", "order.gift is null, but must be an object"},
+    {"[]", "order is an array, but must be an object with the fields items, id, gift"},
+    {"{} x", "not valid JSON"}};
+  for (const auto& [text, words] : wrong_orders)
+    CAF_CHECK(refuses<order>(text, words));
+  const std::pair<const char*, const char*> others[] = {
+    {R"({"flag":1})", "everything.flag is 1, but must be true or false"},
+    {R"({"raw":{"base64":"?"}})", "everything.raw is an object, but must be a text"},
+    {R"({"time":"17"})", "must be a timestamp"},
+    {R"({"maybe":7})", "must be null, or an array with one value"},
+    {R"({"both":{"first":1}})", "everything.both lacks the field second"},
+    {R"({"named":{"a":"b"}})", R"(everything.named["a"] is "b")"},
+    {R"({"numbered":{"x":1}})", R"(everything.numbered.key is "x")"},
+    {R"({"choices":[{"2":{}}]})", "exactly one of the fields item, 1, monostate"}};
+  for (const auto& [text, words] : others)
+    CAF_CHECK(refuses<everything>(text, words));
+}
+
+CAF_TEST(depth and size are limited before they cost memory) {
+  CAF_CHECK_EQUAL(again<tree>(tree_text(encoding_depth_max)), tree_text(encoding_depth_max));
+  CAF_CHECK_EQUAL(difference<tree>(tree_text(3)), "");
+  CAF_CHECK(refuses<tree>(tree_text(encoding_depth_max + 1), "within 64 structs"));
+  CAF_CHECK(refuses<tree>(std::string(1'000'000, '['), "more than 1024 levels"));
+  std::string many = "[{}";
+  for (auto i = 0; i < 1000; ++i)
+    many += ",{}";
+  CAF_CHECK(taken<std::vector<wordy>>(many + "]").error().code == status::payload_too_large);
+}
+
+CAF_TEST(damaged JSON is refused or gives bytes that decode) {
+  const auto text = shown(everything{});
+  std::minstd_rand random{1};
+  auto accepted = 0;
+  for (auto i = 0; i < 2000; ++i) {
+    auto damaged = text;
+    auto piece = text.substr(random() % text.size(), random() % 4);
+    auto at = random() % text.size();
+    auto found = taken<everything>(damaged.replace(at, random() % 4, piece));
+    accepted += found ? 1 : 0;
+    if (found && !(encode(decode<everything>(*found).value()) == *found))
+      CAF_FAIL(damaged);
+  }
+  CAF_CHECK(accepted > 100 && accepted < 1900);
+}
+
+} // namespace json_types

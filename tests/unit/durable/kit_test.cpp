@@ -1,0 +1,147 @@
+/// The kit for durable actors, and the examples of include/reference/durable-testing.md.
+#define CAF_SUITE durable_kit
+
+#include "tests/unit/durable/probe.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include "durable_testing.inc"
+
+using namespace durable_test;
+
+namespace {
+
+struct lone_probe : outside, testing::lone_actor<probe> {
+  lone_probe() : lone_actor{"ann"} {
+    present = this;
+    clock = [this] { return now(); };
+  }
+
+  result<done> run(std::function<void(probe&, context&)> handler, std::optional<durable_id> sender = {}) {
+    scripts.push_back(std::move(handler));
+    return call(script{scripts.size() - 1}, std::move(sender));
+  }
+
+  std::string notes() {
+    return must(call(notes_of{}));
+  }
+};
+
+/// Returns the text of the `cluster_failure` that `work` throws.
+std::string complaint_of(const std::function<void()>& work) {
+  try {
+    work();
+  } catch (const testing::cluster_failure& why) {
+    return why.what();
+  }
+  return "no complaint";
+}
+
+} // namespace
+
+CAF_TEST(the examples of the page pass) {
+  CAF_CHECK_EQUAL(complaint_of(kit_page::test_payment), "no complaint");
+  CAF_CHECK_EQUAL(complaint_of(kit_page::test_payment_through_faults), "no complaint");
+}
+
+// -- one actor alone --------------------------------------------------------------------------------------------------
+
+CAF_TEST(a lone actor shows its tables and messages and timers and effects) {
+  lone_probe x;
+  CAF_CHECK(x.notes().empty() && !x.exists());
+  auto work = [](probe& self, context& here) {
+    self.rows.put(2, here.name());
+    self.rows.put(-1, "first");
+    here.send<probe>("bob", note{"1"});
+    here.send<probe>("bob", parcel{"2"});
+    here.reply(note{"3"});
+    here.send_after("t", 5s, note{"fired"});
+    here.emit(mail{"4"});
+  };
+  must(x.run(work, durable_id{"probe", "cid"}));
+  CAF_CHECK(x.exists() && x.state().rows.get(2) == "ann" && x.state().rows.first().value().first == -1);
+  auto sent = x.sent<note>();
+  CAF_CHECK(sent.size() == 2 && sent[0].to.name == "bob" && sent[1].to.name == "cid" && sent[1].message.text == "3");
+  CAF_CHECK(x.sent<note>().empty() && x.sent<parcel>().size() == 1);
+  CAF_CHECK(x.emitted<mail>().at(0).text == "4" && x.timers().at("t") == 5s);
+  must(x.reject({"probe", "bob"}, parcel{"2"}, "full"));
+  CAF_CHECK_EQUAL(x.notes(), "back from bob: full");
+}
+
+CAF_TEST(an exception undoes all that the handler of a lone actor has done) {
+  lone_probe x;
+  must(x.run([](probe& self, context& here) { self.rows.put(1, "old"), here.send_after("old", 1s, note{"old"}); }));
+  auto answer = x.run([](probe& self, context& here) {
+    self.notes.emplace_back("new");
+    self.rows.put(1, "new");
+    self.rows.put(1, "newer");
+    self.rows.put(2, "new");
+    self.rows.clear();
+    here.cancel("old");
+    here.send_after("new", 1s, note{"new"});
+    here.send<probe>("bob", note{"new"});
+    here.emit(mail{"new"});
+    here.destroy();
+    throw refused{"not today"};
+  });
+  CAF_CHECK(code_of(answer) == status::refused && says(answer, "not today"));
+  CAF_CHECK(x.state().rows.list(5).size() == 1 && x.state().rows.get(1) == "old");
+  CAF_CHECK(x.sent<note>().empty() && x.emitted<mail>().empty());
+  x.run_for(1s);
+  CAF_CHECK_EQUAL(x.notes(), "old");
+}
+
+CAF_TEST(the timers of a lone actor fire at their times and a failing one is reported) {
+  lone_probe x;
+  auto begin = x.now();
+  x.failing = {"3"};
+  must(x.run([](probe&, context& here) {
+    here.send_after("a", 48h, note{"2"});
+    here.send_after("b", 24h, note{"1"});
+    here.send_after("c", 72h, note{"3"});
+  }));
+  x.run_for(24h - 1ms);
+  CAF_CHECK_EQUAL(x.notes(), "");
+  x.run_for(25h);
+  CAF_CHECK_EQUAL(x.notes(), "1 2");
+  CAF_CHECK(x.runs.find("2")->second == begin + 48h);
+  CAF_CHECK_EQUAL(complaint_of([&] { x.run_for(24h); }), "the timer \"c\" has failed: no 3");
+}
+
+CAF_TEST(a lone actor is destroyed and has the limits of a cluster) {
+  lone_probe x;
+  must(x.run([](probe& self, context& here) { self.rows.put(1, "old"), here.send_after("t", 1s, note{"old"}); }));
+  std::string large(durable_state_bytes_max, 'x');
+  CAF_CHECK(code_of(x.call(note{large})) == status::payload_too_large);
+  CAF_CHECK(code_of(x.run([&](probe& self, context&) { self.notes = {large}; })) == status::payload_too_large);
+  CAF_CHECK(code_of(x.run([](probe&, context& here) { here.reply(note{}); })) == status::invalid_argument);
+  CAF_CHECK(says(x.run([](probe&, context& here) { here.send_after("t", 1s, mail{}); }), "mail"));
+  must(x.run([](probe&, context& here) { here.destroy(); }));
+  CAF_CHECK(!x.exists() && x.timers().empty() && x.state().rows.empty());
+}
+
+// -- a cluster --------------------------------------------------------------------------------------------------------
+
+CAF_TEST(a cluster that does not become quiet names its problems) {
+  probe_cluster x;
+  x.failing = {"bad"};
+  must(x.run(x.ann, [](probe&, context& here) { here.emit(mail{"bad"}); }));
+  CAF_CHECK_EQUAL(complaint_of([&] { x.wait_until_quiet(2s); }),
+                  "after 2 s, 0 messages and 1 effects remain\nfailing_effect mail of probe \"" + x.ann + "\": no bad");
+}
+
+CAF_TEST(a node with another disk and an added node get their actors from the others) {
+  probe_cluster x;
+  must(x.call<probe>(x.ann, note{"1"}));
+  x.crash(3);
+  CAF_CHECK_EQUAL(complaint_of([&] { x.call<probe>(x.ann, note{"2"}, {.node = 3}); }),
+                  "node 3 does not run, so it sends no request");
+  x.replace_disk(3);
+  x.add_node();
+  x.start_all();
+  for (std::size_t number : {3, 4}) {
+    x.move_leader(x.first, number);
+    CAF_CHECK_EQUAL(must(x.call<probe>(x.ann, notes_of{}, {.node = number})), "1");
+  }
+  x.check_replicas();
+}

@@ -1,0 +1,123 @@
+/// Limits of durable actors that concern time, threads and the keys of tables.
+#define CAF_SUITE durable_limits
+
+#include "actors/durable/runners.hpp"
+#include "tests/unit/durable/probe.hpp"
+
+#include <caf/test/unit_test.hpp>
+
+#include <atomic>
+#include <latch>
+
+using namespace durable_test;
+
+namespace {
+
+struct remember {
+  std::string key;
+};
+KOMMANDER_FIELDS(remember, key)
+
+struct glossary {
+  table<std::string, bool> keys;
+
+  void on(const remember& order) {
+    keys.put(order.key, true);
+  }
+};
+KOMMANDER_FIELDS(glossary, keys)
+KOMMANDER_DURABLE(glossary, remember)
+
+/// Returns a message for `bob`. Its handler takes `time` by the clock of its node, and adds a note.
+script slow_script(probe_cluster& x, const std::chrono::milliseconds& time) {
+  auto clock = must(x.call(x.leader_of(x.second), get_clock{}));
+  return x.script_of([clock, &time](probe& self, context&) {
+    auto later = clock.now();
+    later.time += static_cast<std::uint64_t>(time.count()) << hlc_timestamp::counter_bits;
+    must(clock.advance(later));
+    self.notes.push_back(std::to_string(self.notes.size() + 1));
+  });
+}
+
+} // namespace
+
+CAF_TEST(slow handlers work off a backlog that takes longer than the life of a step) {
+  probe_cluster x;
+  std::chrono::milliseconds time{400};
+  auto slow = slow_script(x, time);
+  must(x.run(x.ann, [&](probe&, context& here) {
+    for (auto i = 0; i < 100; ++i)
+      here.send<probe>(x.bob, slow);
+  }));
+  x.wait_until_quiet();
+  CAF_CHECK_EQUAL(x.notes(x.bob), numbers(1, 100));
+}
+
+CAF_TEST(a handler that outlasts its step has no effect and its message waits) {
+  probe_cluster x;
+  std::chrono::milliseconds time{31'000};
+  auto slow = slow_script(x, time);
+  must(x.run(x.ann, [&](probe&, context& here) { here.send<probe>(x.bob, slow); }));
+  x.run_for(20s);
+  auto problems = x.problems();
+  CAF_REQUIRE_EQUAL(problems.size(), 1U);
+  CAF_CHECK(problems[0].kind == problem_kind::waiting_message);
+  CAF_CHECK_EQUAL(x.notes(x.bob), "");
+  time = 25s;
+  x.wait_until_quiet();
+  CAF_CHECK_EQUAL(x.notes(x.bob), "1");
+}
+
+CAF_TEST(a timer that takes longer than the life of a step runs once) {
+  probe_cluster x;
+  std::chrono::milliseconds time{31'000};
+  auto slow = slow_script(x, time);
+  must(x.run(x.bob, [&](probe&, context& here) { here.send_after("t", 1s, slow); }));
+  x.run_for(20s);
+  CAF_CHECK_EQUAL(x.notes(x.bob), "1");
+}
+
+CAF_TEST(each effect of a burst runs once) {
+  probe_cluster x;
+  x.network->set_faults({.delay_min = 2ms, .delay_max = 2ms});
+  must(x.run(x.ann, [](probe&, context& here) {
+    for (auto i = 0; i < 12'000; ++i)
+      here.emit(mail{});
+  }));
+  x.wait_until_quiet();
+  CAF_CHECK_EQUAL(x.mails.size(), 12'000U);
+}
+
+CAF_TEST(the key of a table has a limit) {
+  testing::lone_actor<glossary> words;
+  CAF_CHECK(words.call(remember{std::string(durable_name_bytes_max - 2, 'k')}).ok());
+  auto longer = words.call(remember{std::string(durable_name_bytes_max - 1, 'k')});
+  CAF_CHECK(code_of(longer) == status::payload_too_large && says(longer, std::to_string(durable_name_bytes_max)));
+  CAF_CHECK_EQUAL(words.state().keys.size(), 1U);
+}
+
+CAF_TEST(the reason of a refusal is cut) {
+  probe_cluster x;
+  auto ended = x.run(x.ann, [](probe&, context&) { throw refused{std::string(2000, 'r')}; });
+  CAF_CHECK(says(ended, std::string(1024, 'r')) && !says(ended, std::string(1025, 'r')));
+}
+
+CAF_TEST(jobs wait for a bounded number of threads in a bounded queue) {
+  std::latch blocked{2}, released{1}, ended{3};
+  std::atomic<int> runs = 0;
+  application_config config;
+  caf::actor_system system{config};
+  durable::runners pool{system, 2, 10};
+  for (auto i = 0; i < 2; ++i)
+    CAF_CHECK(pool.run([&] { blocked.count_down(), released.wait(); }));
+  blocked.wait();
+  auto job = [&] { ++runs, ended.count_down(); };
+  CAF_CHECK(pool.run(job, 5));
+  CAF_CHECK(pool.run(job, 5));
+  CAF_CHECK(!pool.run(job, 1));
+  CAF_CHECK(pool.run(job));
+  CAF_CHECK_EQUAL(runs.load(), 0);
+  released.count_down();
+  ended.wait();
+  CAF_CHECK(pool.run([] {}, 10));
+}
