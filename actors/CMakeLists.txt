@@ -1,7 +1,7 @@
 # One library for each folder, in the order in which they may include each other (see README.md). CORES are free of CAF and
 # are compiled by themselves, so that their tests and the simulator need nothing else.
 kommander_folder(common LINK spdlog::spdlog xxHash::xxhash
-  CORES common/address.cpp common/application_report.cpp common/audit.cpp common/base64.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
+  CORES common/address.cpp common/admission.cpp common/application_report.cpp common/audit.cpp common/base64.cpp common/config.cpp common/config_text.cpp common/descriptors.cpp common/disk_space.cpp common/diagnosis.cpp
         common/encoding.cpp common/escape.cpp
         common/entry_line.cpp common/hash.cpp common/heard_names.cpp common/log.cpp common/overload.cpp common/partition_map.cpp
         common/status.cpp common/types.cpp common/value_encoding.cpp)
@@ -57,8 +57,10 @@ kommander_folder(node_control USES node COLD
   ACTORS node/log_guard.cpp node/node_log.cpp node/partition_settings.cpp node/raft_actor.cpp
          node/setup.cpp node/spawn_raft.cpp node/status_feed_actor.cpp node/helpers.cpp node/replicas.cpp node/whereabouts.cpp
          node/members.cpp node/status.cpp node/metrics_text.cpp node/status_encoding.cpp node/supervisor_actor.cpp
-         node/reporter_actor.cpp)
+         node/reporter_actor.cpp node/store_rebuild.cpp)
 target_compile_definitions(kommander_node_control PRIVATE KOMMANDER_VERSION="${PROJECT_VERSION}")
+kommander_folder(store_records USES common # also without RocksDB, to check backups
+  ACTORS store/records.cpp)
 kommander_folder(offline USES node COLD
   ACTORS offline/backup_files.cpp offline/backup_folder.cpp offline/copy.cpp offline/recover.cpp offline/restore.cpp)
 target_link_libraries(kommander_offline PRIVATE nlohmann_json::nlohmann_json)
@@ -70,9 +72,10 @@ if(NOT KOMMANDER_ROCKSDB) # all that follows needs it
   return()
 endif()
 kommander_folder(store USES common LINK ${kommander_rocksdb}
-  ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_watch.cpp store/exports.cpp store/half.cpp
-         store/open_partitions.cpp store/partition_store.cpp store/records.cpp store/row_changes.cpp store/size_histogram.cpp
-         store/store_actor.cpp)
+  ACTORS store/database.cpp store/deadline_actor.cpp store/deadline_watch.cpp store/empty_ranges.cpp store/exports.cpp
+         store/half.cpp
+         store/open_partitions.cpp store/partition_store.cpp store/row_changes.cpp store/size_histogram.cpp
+         store/store_actor.cpp store/store_directory.cpp store/scrub.cpp)
 kommander_folder(durable USES common
   ACTORS durable/rows.cpp durable/rules.cpp durable/table.cpp durable/actor_rows.cpp durable/handler_turn.cpp durable/round.cpp
          durable/host_state.cpp durable/host_actor.cpp durable/runners.cpp durable/runtime.cpp)
@@ -82,6 +85,6 @@ target_link_libraries(kommander_durable_http PRIVATE nlohmann_json::nlohmann_jso
 kommander_folder(durable_access USES common
   ACTORS durable/gateway_core.cpp durable/gateway_actor.cpp durable/spawn_durable.cpp)
 kommander_folder(durable_ops USES durable COLD
-  ACTORS durable/inspector_actor.cpp durable/questions.cpp durable/report.cpp durable/walks.cpp)
+  ACTORS durable/inspector_actor.cpp durable/permissions.cpp durable/questions.cpp durable/report.cpp durable/walks.cpp)
 kommander_folder(durable_kit USES common FOR_TESTS COLD
   ACTORS durable/kit_cluster.cpp durable/kit_lone_actor.cpp)

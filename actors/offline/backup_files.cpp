@@ -7,6 +7,7 @@
 #include "actors/common/byte_order.hpp"
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/store/records.hpp"
 
 namespace kommander {
 
@@ -113,6 +114,23 @@ failure_or<bytes> state_file::read(std::size_t bytes_max) {
     return damaged_file(path_, "it cannot be read");
   content.resize(static_cast<std::size_t>(file_.gcount()));
   return bytes{std::move(content)};
+}
+
+failure_or<bool> state_file::verify() {
+  constexpr std::size_t piece_bytes = std::size_t{1} << 20;
+  auto data = read(piece_bytes);
+  if (data && !row_storage::begins_export(data->view()))
+    return true;
+  std::optional found{row_storage::unpacked{}};
+  for (; found && data && !data->empty(); data = read(piece_bytes))
+    found = row_storage::unpack(bytes{row_storage::joined(found->rest.view(), data->view())}, found->tally);
+  if (!data)
+    return data.error();
+  if (!found || !found->rest.empty())
+    return damaged_file(path_, "a row is invalid or incomplete");
+  if (auto why = found->tally.mismatch())
+    return damaged_file(path_, *why);
+  return found->tally.declared.has_value();
 }
 
 failure_or<done> read_log_file(const std::string& path, log_index first,

@@ -37,6 +37,10 @@ public:
   /// Returns the next bytes of the state machine's data, at most `bytes_max`.
   failure_or<bytes> read(std::size_t bytes_max);
 
+  /// Reads the state machine's data, and compares an export of the row store with its totals. Returns false for such an export
+  /// without totals, as release 0.9.0 has made them. The data of other state machines are opaque, and pass.
+  failure_or<bool> verify();
+
 private:
   std::string path_;
   std::ifstream file_;

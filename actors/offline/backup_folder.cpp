@@ -40,6 +40,7 @@ struct folded_partition {
   backup_partition info;
   replicated_state end;          ///< Library's state at the time of the backup.
   bool begins_operation = false; ///< True if an operation has begun after the exported state.
+  bool lacks_totals = false;     ///< True if nothing shows that the exported rows are complete.
 };
 
 /// `birth`: the partition as it was created; id 0: partition 0.
@@ -52,6 +53,10 @@ failure_or<folded_partition> fold(const std::string& folder, const partition_inf
     found.end = std::move((*state)->library);
     found.info.state = found.end.index();
     found.info.state_bytes = (*state)->machine_bytes;
+    auto verified = (*state)->verify();
+    if (!verified)
+      return verified.error();
+    found.lacks_totals = !*verified;
   }
   auto take = [&](entry&& next) -> failure_or<done> {
     auto command = !birth.id && next.kind == entry_kind::control ? decode_map_command(next.payload) : std::nullopt;
@@ -258,6 +263,7 @@ failure_or<backup_content> read_backup(const std::string& folder, std::uint64_t 
       return take_again("operation " + to_string(operation.id) + " was moving keys");
   if (system->begins_operation && system->info.state)
     return take_again("the partitions have changed in the meantime");
+  auto lacks_totals = false;
   for (const auto& partition : report.map.partitions) {
     if (partition.state == partition_state::removed)
       continue;
@@ -269,7 +275,11 @@ failure_or<backup_content> read_backup(const std::string& folder, std::uint64_t 
     if (auto why = misfit(partition, found->end); !why.empty())
       return take_again("partition " + to_string(partition.id) + ": " + why);
     report.partitions.push_back(found->info);
+    lacks_totals = lacks_totals || found->lacks_totals;
   }
+  if (lacks_totals)
+    report.warnings.emplace_back("a node of release 0.9.0 has exported rows without totals: if its store was damaged, "
+                                 "rows may be missing. Take a new backup after the upgrade");
   warn_of_gaps(report.map, report.warnings);
   if (system->end.lacks())
     report.warnings.emplace_back("the application's data in partition 0 are missing: no state machine exports them");

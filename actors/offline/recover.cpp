@@ -108,8 +108,8 @@ failure_or<done> read_groups(stopped_node& node, const std::string& first_member
   return done{};
 }
 
-/// Returns the newest partition map in the log, as far as it is readable.
-map_state newest_map(const stopped_node& node) {
+/// Returns the newest partition map in the log, up to known damage. Another read error must not leave a stale map.
+failure_or<map_state> newest_map(const stopped_node& node) {
   constexpr std::size_t read_bytes_max = std::size_t{4} << 20;
   const auto& system = node.groups.front().found;
   map_state state;
@@ -121,6 +121,8 @@ map_state newest_map(const stopped_node& node) {
     }
   while (next <= system.last) {
     auto entries = node.log->read(partition_id{}, next, system.last, read_bytes_max);
+    if (!entries && system.damage.empty())
+      return entries.error();
     if (!entries || entries->empty())
       break;
     for (const auto& entry : *entries)
@@ -161,7 +163,10 @@ failure_or<stopped_node> read_node(const wal_factory& factory) {
   node.cluster = *cluster;
   if (auto read = read_groups(node, first_members); !read)
     return read.error();
-  node.map = newest_map(node);
+  auto map = newest_map(node);
+  if (!map)
+    return map.error();
+  node.map = *std::move(map);
   for (const auto& member : node.map.map().roster.members)
     node.members.push_back({without_disk(member.id), member.address, member.name});
   return node;

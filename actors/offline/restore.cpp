@@ -32,6 +32,11 @@ constexpr std::size_t part_bytes = std::size_t{256} << 10;
 constexpr std::size_t write_bytes_max = std::size_t{4} << 20;
 constexpr raft_term restored_term{1};
 
+failure changed_backup(partition_id id) {
+  return {status::storage_failed, "the files of partition " + to_string(id)
+                                    + " have changed during the restore: check the backup and its disk"};
+}
+
 /// Writes the log of one partition in bounded pieces.
 class partition_restorer {
 public:
@@ -57,6 +62,8 @@ public:
       if (!data)
         return data.error();
       auto size = data->size();
+      if (size != std::min<std::uint64_t>(part_bytes, from.machine_bytes - offset))
+        return changed_backup(next_.partition);
       restored_part part{end, offset, std::move(*data), last_ + 1 == end};
       offset += size;
       if (auto added = add({{}, {}, {}, entry_kind::control, {}, encode(part)}); !added)
@@ -82,6 +89,8 @@ public:
   failure_or<done> flush() {
     next_.commit = next_.entries.empty() ? last_ : next_.entries.back().index;
     auto written = log_.write({&next_, 1});
+    if (written && !next_.entries.empty())
+      written = read_back();
     auto id = next_.partition;
     next_ = {};
     next_.partition = id;
@@ -90,6 +99,16 @@ public:
   }
 
 private:
+  failure_or<done> read_back() {
+    auto stored = log_.read(next_.partition, next_.entries.front().index, next_.entries.back().index, SIZE_MAX);
+    if (!stored)
+      return stored.error();
+    if (*stored != next_.entries)
+      return failure{status::storage_failed, "the restored log of partition " + to_string(next_.partition)
+                                               + " differs from the backup: empty the directory, and check its disk"};
+    return done{};
+  }
+
   wal& log_;
   partition_write next_;
   log_index last_;
@@ -103,6 +122,8 @@ failure_or<done> restore_partition(wal& log, const std::string& folder, const ba
   auto state = state_file::open(state_file_of(folder, from.partition));
   if (!state)
     return state.error();
+  if ((*state ? (*state)->machine_bytes : 0) != from.state_bytes)
+    return changed_backup(from.partition);
   if (*state) {
     auto& exported = **state;
     auto has_data = exported.machine_bytes > 0 || (exported.library.last_delivered() && !exported.library.lacks());
@@ -121,7 +142,9 @@ failure_or<done> restore_partition(wal& log, const std::string& folder, const ba
   };
   if (auto read = read_log_file(path, from.state + 1, note); !read)
     return read;
+  auto last = from.state;
   auto take = [&](entry&& next) {
+    last = next.index;
     if (removed.contains(next.index)) {
       next.kind = entry_kind::noop; // the origin stays for the client's session
       next.payload = {};
@@ -130,6 +153,8 @@ failure_or<done> restore_partition(wal& log, const std::string& folder, const ba
   };
   if (auto read = read_log_file(path, from.state + 1, take); !read)
     return read;
+  if (last != from.last)
+    return changed_backup(from.partition);
   if (end)
     if (auto added = to.add({{}, {}, {}, entry_kind::control, {}, encode(*end)}); !added)
       return added;

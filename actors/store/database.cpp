@@ -1,6 +1,7 @@
 #include "actors/store/database.hpp"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/file_checksum.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/table.h>
@@ -8,11 +9,11 @@
 #include <sys/resource.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdarg>
 #include <filesystem>
 #include <system_error>
-#include <thread>
 
 #include "kommander/detail/rocksdb_records.hpp"
 
@@ -30,8 +31,11 @@ constexpr time_span sync_delay_max = std::chrono::minutes{1};
 constexpr unsigned idle_rounds_max = 16;
 constexpr time_span idle_round_pause = std::chrono::seconds{1};
 
-/// Time for which an opening waits for a store of this process that still closes.
-constexpr std::chrono::seconds closing_time_max{10};
+/// Unsynced changes, and garbage on a tight disk, may take the free space divided by this number.
+constexpr std::uint64_t free_space_divisor = 32;
+
+/// Length from which a scan records a run of tombstones.
+constexpr std::uint64_t tombstones_min = 64;
 
 constexpr std::string_view format_mark = "kommander.store 1 ";
 
@@ -52,16 +56,45 @@ public:
 };
 
 /// Lets each lack stop the writes, until `sync` resumes them. RocksDB would take a quota or a lack of descriptors for final.
-class resume_by_hand final : public rocksdb::EventListener {
+/// Any other error of a flush or a compaction stops the store.
+class background_events final : public rocksdb::EventListener {
 public:
+  background_events(std::shared_ptr<detail::store_health> health, flush_gate& gate)
+    : health_{std::move(health)},
+      gate_{gate} {}
+
+  void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo&) override {
+    is_compacting_ = true;
+  }
+
+  void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
+    is_compacting_ = false;
+  }
+
+  void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
+    detail::record_manifest_size(*db);
+  }
+
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
     if (is_lack(*error))
       *error = rocksdb::Status{*error, rocksdb::Status::Severity::kHardError};
+    else
+      health_->stop(error->ToString());
+    if (is_compacting_) {
+      std::lock_guard guard{gate_.mutex};
+      gate_.compaction_has_failed = true;
+    }
   }
 
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* by_itself) override {
     *by_itself = false;
   }
+
+private:
+  std::shared_ptr<detail::store_health> health_;
+  flush_gate& gate_;
+  static inline thread_local bool is_compacting_ =
+    false; ///< The reason of an error does not tell who has written the manifest.
 };
 
 std::size_t buffer_bytes(const store_options& options) {
@@ -105,19 +138,30 @@ void tune_compactions(rocksdb::Options& all) {
   all.table_properties_collector_factories.push_back(rocksdb::NewCompactOnDeletionCollectorFactory(32'768, 30'000));
 }
 
-rocksdb::Options options_for(const store_options& options) {
+/// A compaction frees its inputs only at its end, so its outputs must fit into the disk reserve: 1 GiB by default, or a tenth of the disk.
+void bound_compactions(rocksdb::Options& all, const std::string& directory) {
+  std::error_code unknown; // the capacity is then the maximum
+  all.max_compaction_bytes =
+    std::clamp<std::uint64_t>(std::filesystem::space(directory, unknown).capacity / 32, 16 * mebibyte, 512 * mebibyte);
+  all.target_file_size_base = all.max_compaction_bytes / 8;
+  all.blob_file_size = all.max_compaction_bytes / 2;
+  all.max_bytes_for_level_base = std::min(all.max_bytes_for_level_base, all.max_compaction_bytes);
+}
+
+rocksdb::Options options_for(rocksdb::Env& env, const store_options& options) {
   rocksdb::Options all;
-  all.env = options.env != nullptr ? options.env : rocksdb::Env::Default();
+  all.env = &env;
   all.create_if_missing = true;
   all.allow_fallocate = false;
   all.max_bgerror_resume_count = 0;
-  all.listeners.push_back(std::make_shared<resume_by_hand>());
+  all.file_checksum_gen_factory = rocksdb::GetFileChecksumGenCrc32cFactory(); // for the scrub
   all.info_log = std::make_shared<no_lines>();
   all.stats_dump_period_sec = all.stats_persist_period_sec = 0;
   all.max_manifest_file_size = 16 * mebibyte;
   all.enable_write_thread_adaptive_yield = false; // a library does not spin
   bound_memory(all, options);
   tune_compactions(all);
+  bound_compactions(all, options.folder);
   return all;
 }
 
@@ -128,22 +172,21 @@ void require_ok(const rocksdb::Status& outcome) {
     return;
   if (is_lack(outcome))
     throw must_wait{"the store waits for space on its disk, or for file descriptors: " + outcome.ToString()};
-  throw std::runtime_error{"the disk of the store has failed, and no entry is at fault: " + outcome.ToString()
-                           + ". Repair or replace the disk, and start the node again"};
+  throw store_failure{outcome.ToString()};
 }
 
 void throw_damaged(const std::string& what) {
-  throw std::runtime_error{"the store has a damaged " + what + ", and no entry is at fault. Reseed this replica"};
+  throw store_failure{"it has a damaged " + what};
 }
 
-database::database(store_options options, const std::string& rules) : options_{std::move(options)} {
+database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_{rules} {
   namespace fs = std::filesystem;
   fs::create_directories(folder());
   if (std::error_code ignored; fs::is_empty(folder()))
     fs::permissions(folder(), fs::perms::owner_all, ignored); // another user may own a mount point
   open();
-  claim(rules);
-  reclaim_space();
+  if (!directory().failed_databases().empty())
+    health->begin_rebuild();
 }
 
 /// RocksDB's own flush at the end does not happen after a full disk; see `sync`.
@@ -154,38 +197,124 @@ database::~database() {
   }
 }
 
+store_directory database::directory() const {
+  return {*env_, folder()};
+}
+
+/// Uses RocksDB directly, because the store is still stopped when it replaces its database.
 void database::open() {
+  auto all = options_for(*env_, options_);
+  auto lock = directory().lock();
+  directory().finish_set_aside();
+  check_files(all);
+  lock.reset();
+  all.listeners.push_back(std::make_shared<background_events>(health, gate_));
+  rocksdb::DB* opened = nullptr;
+  auto outcome = rocksdb::DB::Open(all, folder(), &opened);
+  db_.reset(opened);
+  if (outcome.ok() && operations() == 0) {
+    rocksdb::WriteOptions in_memory;
+    in_memory.disableWAL = true;
+    if (outcome = db_->Put(in_memory, "format", std::string{format_mark} + rules_); outcome.ok())
+      outcome = db_->Flush({});
+  }
+  if (!outcome.ok()) {
+    db_.reset();
+    throw std::runtime_error{outcome.ToString()};
+  }
+  detail::record_manifest_size(*db_);
+  reclaim_ = {};
+  reclaim_space();
+}
+
+/// Only reads. A writable open would create missing metadata, and delete each file that the metadata do not name.
+void database::check_files(const rocksdb::Options& all) const {
+  const std::string remedy =
+    ". No file was changed. If other nodes have the data, move everything out of this directory, keep the log, and "
+    "start again: the node then rebuilds its store. Otherwise repair the file, or restore a backup";
   if (auto damage = detail::damage_in_manifest(folder()); !damage.empty()) // the log files of a store are empty
-    throw std::runtime_error{damage};
-  auto limit = std::chrono::steady_clock::now() + closing_time_max;
-  for (auto all = options_for(options_);; std::this_thread::sleep_for(std::chrono::milliseconds{5})) {
-    rocksdb::DB* opened = nullptr;
-    auto outcome = rocksdb::DB::Open(all, folder(), &opened);
-    db_.reset(opened);
-    if (outcome.ok())
-      return;
-    auto text = outcome.ToString();
-    if (text.find("by current process") == std::string::npos || std::chrono::steady_clock::now() > limit)
-      throw std::runtime_error{text + (text.find("/LOCK") != std::string::npos ? ". Does another node use it?" : "")};
+    throw std::runtime_error{damage + remedy};
+  if (!std::filesystem::exists(folder() + "/CURRENT"))
+    return;
+  rocksdb::DB* opened = nullptr;
+  auto outcome = rocksdb::DB::OpenForReadOnly(all, folder(), &opened);
+  std::unique_ptr<rocksdb::DB> trial{opened};
+  std::string found;
+  if (outcome.ok())
+    outcome = trial->Get({}, "format", &found);
+  if (trial && outcome.IsNotFound()) {
+    if (trial->GetLatestSequenceNumber() > 0)
+      throw std::runtime_error{"it has another database; choose an empty folder"};
+    return;
+  }
+  if (!outcome.ok())
+    throw std::runtime_error{outcome.ToString() + (is_lack(outcome) ? "" : remedy)};
+  if (!found.starts_with(format_mark))
+    throw std::runtime_error{"it has the unknown format \"" + found + "\"; start the release that has written it"};
+  if (auto name = found.substr(format_mark.size()); name != rules_)
+    throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules_
+                             + "\"; choose another folder"};
+}
+
+void database::fail(const std::string& why) const {
+  health->stop(why);
+  throw store_failure{why};
+}
+
+void database::require_working() const {
+  if (health->is_stopped())
+    throw store_failure{health->describe().failure};
+}
+
+void database::require_ok(const rocksdb::Status& outcome) const {
+  if (!outcome.ok() && !is_lack(outcome))
+    fail(outcome.ToString());
+  row_storage::require_ok(outcome);
+}
+
+void database::guarded(const std::function<void()>& work) const {
+  std::shared_lock guard{in_use_};
+  require_working();
+  try {
+    work();
+  } catch (const store_failure& why) {
+    fail(why.cause);
+  } catch (...) {
+    require_working();
+    throw;
+  }
+  require_working();
+}
+
+void database::replace() {
+  std::unique_lock guard{in_use_, std::try_to_lock};
+  if (!guard)
+    return health->note_blocker("a handler of the application still reads it. If that lasts, restart the node");
+  try {
+    if (db_) // otherwise an earlier attempt has already counted this rebuild
+      directory().begin_set_aside();
+    db_.reset();
+    empty_.clear();
+    open();
+    health->note_replaced();
+  } catch (const std::exception& why) {
+    health->note_blocker(why.what());
   }
 }
 
-void database::claim(const std::string& rules) {
-  const std::string key = "format";
-  if (auto found = get(key)) {
-    if (!found->starts_with(format_mark))
-      throw std::runtime_error{"it has the unknown format \"" + *found + "\"; start the release that has written it"};
-    if (auto name = found->substr(format_mark.size()); name != rules)
-      throw std::runtime_error{"it has the rows of \"" + name + "\", but the rules are \"" + rules
-                               + "\"; choose another folder"};
-    return;
-  }
-  if (operations() > 0)
-    throw std::runtime_error{"it has another database; choose an empty folder"};
-  rocksdb::WriteBatch mark;
-  require_ok(mark.Put(key, std::string{format_mark} + rules));
-  write(mark);
-  sync();
+void database::remove_failed_files() {
+  if (auto state = health->describe(); state.failure.empty() && !state.is_rebuilding)
+    for (const auto& each : directory().failed_databases())
+      std::filesystem::remove_all(each);
+}
+
+time_span database::scrub() {
+  auto step = health->describe().failure.empty() ? scrubber_.step(*db_) : std::nullopt;
+  if (!step)
+    return scrub_pass_delay;
+  if (!step->outcome.ok() && !is_lack(step->outcome))
+    health->note_damage("the scrub has found damage: " + step->outcome.ToString());
+  return std::chrono::milliseconds{10 + step->bytes * 1000 / scrub_bytes_per_second};
 }
 
 std::optional<std::string> database::get(const std::string& key) const {
@@ -203,7 +332,7 @@ std::optional<std::string> database::walk(const std::string& first, const std::s
     return std::nullopt;
   rocksdb::Slice bound{end};
   options.iterate_upper_bound = &bound; // otherwise RocksDB may read many deleted records behind the last one
-  std::unique_ptr<rocksdb::Iterator> each{db_->NewIterator(options)};
+  auto each = detail::checked_iterator(*db_, options);
   each->Seek(first);
   while (each->Valid() && visit(each->key().ToStringView(), each->value().ToStringView()))
     each->Next();
@@ -216,12 +345,71 @@ std::optional<std::string> database::walk(const std::string& first, const std::s
   return last_deleted;
 }
 
+/// One iterator shows one state. An explicit snapshot would take the mutex of RocksDB, and start compactions at its release.
+std::optional<std::string> database::scan(const std::string& first, const std::string& end, const record_visitor& visit,
+                                          std::uint64_t skipped_max) const {
+  empty_ranges::reader known{empty_, first, end};
+  rocksdb::Slice bound{end};
+  rocksdb::ReadOptions options;
+  options.iterate_upper_bound = &bound;
+  options.max_skippable_internal_keys = tombstones_min;
+  auto oldest = operations();
+  auto each = detail::checked_iterator(*db_, options);
+  auto newest = operations(); // the sequence number of the iterator is between these two
+  auto unvisited = first;
+  std::uint64_t skipped = 0;
+  for (auto from = known.skip(first, oldest); from < end;) {
+    for (each->Seek(from); each->Valid(); each->Next(), skipped = 0) {
+      if (!visit(each->key().ToStringView(), each->value().ToStringView()))
+        break;
+      unvisited.assign(each->key().ToStringView()).push_back('\0');
+    }
+    if (!each->status().IsIncomplete()) {
+      require_ok(each->status());
+      break;
+    }
+    std::string stop;
+    require_ok(each->GetProperty("rocksdb.iterator.internal-key", &stop));
+    if (stop = std::max(stop, unvisited);
+        stop <= from) // RocksDB seeks past the versions of one key, but does not promise it
+      return walk(from, end, visit);
+    from = known.skip(stop, oldest);
+    known.found_empty(unvisited, stop, newest);
+    if (skipped += tombstones_min; skipped_max != 0 && skipped >= skipped_max)
+      return stop;
+  }
+  return std::nullopt;
+}
+
+std::uint64_t database::digest_of(const std::string& prefix, const std::vector<std::string>& keys,
+                                  const rocksdb::ReadOptions& options) const {
+  constexpr std::size_t batch = 32; // neighbours in a batch share the reads of their blocks
+  std::uint64_t sum = 0;
+  std::array<std::string, batch> whole;
+  for (std::size_t first = 0; first < keys.size(); first += batch) {
+    auto count = std::min(batch, keys.size() - first);
+    std::array<rocksdb::Slice, batch> wanted;
+    std::array<rocksdb::PinnableSlice, batch> records;
+    std::array<rocksdb::Status, batch> outcomes;
+    for (std::size_t i = 0; i < count; ++i)
+      wanted[i] = whole[i].assign(prefix).append(keys[first + i]);
+    db_->MultiGet(options, db_->DefaultColumnFamily(), count, wanted.data(), records.data(), outcomes.data(), true);
+    for (std::size_t i = 0; i < count; ++i)
+      if (!outcomes[i].IsNotFound()) {
+        require_ok(outcomes[i]);
+        sum += record_digest(keys[first + i], records[i].ToStringView());
+      }
+  }
+  return sum;
+}
+
 snapshot_ptr database::snapshot() const {
   return {db_->GetSnapshot(), [db = db_.get()](const rocksdb::Snapshot* old) { db->ReleaseSnapshot(old); }};
 }
 
 std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   constexpr std::uint64_t record_overhead_bytes = 32;
+  empty_ranges::writer announced{empty_, changes};
   rocksdb::WriteOptions in_memory;
   in_memory.disableWAL = true;
   require_ok(db_->Write(in_memory, &changes));
@@ -230,27 +418,44 @@ std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   return first_sync;
 }
 
+void database::await_compactions() {
+  db_->PauseBackgroundWork().PermitUncheckedError();
+  db_->ContinueBackgroundWork().PermitUncheckedError();
+}
+
+void database::flush() {
+  if (gate_.compaction_has_failed.exchange(false))
+    await_compactions();
+  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
+  // waiting. `Resume` flushes and waits in exactly that state, so it must precede each flush.
+  require_ok(db_->Resume());
+  std::lock_guard guard{gate_.mutex};
+  require_working();
+  if (gate_.compaction_has_failed)
+    require_ok(rocksdb::Status::NoSpace("a compaction has failed"));
+  rocksdb::FlushOptions at_once;
+  at_once.allow_write_stall = true;
+  require_ok(db_->Flush(at_once));
+}
+
 void database::sync() {
+  require_working();
   auto needed = begun_ + 1;
   std::lock_guard guard{syncing_};
   if (synced_ >= needed)
     return;
-  auto is_idle = unsynced_bytes_.exchange(0) == 0;
-  auto rounds = idle_rounds_.exchange(0); // an error ends them
+  auto is_idle = unsynced_bytes_.exchange(0) <= (is_tight_ ? mebibyte : 0); // a full disk still gets lease renewals
+  reclaim_.paused_rounds = std::max(reclaim_.paused_rounds, idle_rounds_.exchange(0));
+  logged_bytes_ = 0;
   is_hasty_ = false;
   auto number = ++begun_;
-  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
-  // waiting. `Resume` flushes and waits in exactly that state, so it must precede each flush.
-  require_ok(db_->Resume());
-  rocksdb::FlushOptions at_once;
-  at_once.allow_write_stall = true;
-  require_ok(db_->Flush(at_once));
+  flush();
   synced_ = number;
-  idle_rounds_ = rounds;
+  auto rounds = idle_rounds_ = std::exchange(reclaim_.paused_rounds, 0);
+  measure_disk();
   reclaim_space();
   if (!options_.own_threads) { // waits for compactions, so that a test can copy the files
-    db_->PauseBackgroundWork().PermitUncheckedError();
-    db_->ContinueBackgroundWork().PermitUncheckedError();
+    await_compactions();
     idle_rounds_ = 0;
   } else if (is_idle && rounds > 0) {
     compact_while_idle();
@@ -263,8 +468,11 @@ std::optional<time_span> database::sync_delay() const noexcept {
   // This comes before RocksDB's own flush of a full buffer, which advances no durable index.
   if (is_hasty_ || unsynced_bytes_ >= buffer_bytes(options_) / 4 * 3)
     return time_span{};
+  if (std::max<std::uint64_t>(unsynced_bytes_, logged_bytes_)
+      >= std::max(free_bytes_ / free_space_divisor, mebibyte / 4))
+    return time_span{}; // neither the flush nor the Raft log may use up the reserve
   auto steps = options_.own_threads ? static_cast<time_span::rep>(file_bytes_ / mebibyte) : 0;
-  return std::min(sync_delay_step * (1 + steps), sync_delay_max);
+  return std::min(sync_delay_step * (1 + steps), is_tight_ ? idle_round_pause : sync_delay_max);
 }
 
 std::uint64_t database::property(const std::string& name) const {
@@ -273,23 +481,71 @@ std::uint64_t database::property(const std::string& name) const {
   return value;
 }
 
-/// RocksDB would copy the oldest blob files in each compaction, also without garbage. A failure here only delays the work.
+void database::set_reserve(std::uint64_t size) {
+  if (options_.own_threads && reserve_bytes_.exchange(size) != size) { // virtual time must not depend on the real disk
+    std::lock_guard guard{syncing_};
+    measure_disk();
+  }
+}
+
+void database::measure_disk() {
+  std::error_code failed;
+  std::uint64_t free = 0;
+  auto disk = std::filesystem::space(folder(), failed);
+  auto* env = options_.env != nullptr ? options_.env : rocksdb::Env::Default();
+  if (reserve_bytes_ == 0 || failed || !env->GetFreeSpace(folder(), &free).ok())
+    return;
+  free_bytes_ = std::min<std::uint64_t>(free, disk.available); // without the blocks reserved for root
+  auto is_tight = free_bytes_ < std::min<std::uint64_t>(reserve_bytes_, disk.capacity / 10) * (is_tight_ ? 3 : 2);
+  if (!is_tight_.exchange(is_tight) && is_tight)
+    idle_rounds_ = idle_rounds_max; // nothing has counted overwritten rows, or removals before the start
+}
+
+/// RocksDB would copy the oldest blob files in each compaction: also without garbage, and without space for the copies.
+void database::collect_blobs(bool is_wanted) {
+  rocksdb::ColumnFamilyMetaData all;
+  if (is_wanted)
+    db_->GetColumnFamilyMetaData(&all);
+  double files = 0, share = 0;
+  std::uint64_t copied = 0;
+  for (const auto& each : all.blob_files)
+    if (copied += each.total_blob_bytes - each.garbage_blob_bytes; copied <= free_bytes_ / 2)
+      share = std::min((++files + 0.5) / static_cast<double>(all.blob_files.size()), is_tight_ ? 1 : 0.25);
+  std::unordered_map<std::string, std::string> wanted{{"enable_blob_garbage_collection", share > 0 ? "true" : "false"},
+                                                      {"blob_garbage_collection_age_cutoff", std::to_string(share)}};
+  if (share != reclaim_.blob_share && !db_->SetOptions(wanted).ok())
+    return;
+  reclaim_.blob_share = share;
+  auto oldest = share > 0 ? all.blob_files.front().blob_file_number : 0;
+  if (std::exchange(reclaim_.oldest_blob_file, oldest) < oldest) // the rounds continue while they make progress
+    idle_rounds_ = idle_rounds_max;
+}
+
+/// A failure here only delays the work.
 void database::reclaim_space() {
   using names = rocksdb::DB::Properties;
   auto blob_bytes = property(names::kLiveBlobFileSize);
   file_bytes_ = property(names::kLiveSstFilesSize) + blob_bytes;
-  auto collects = property(names::kLiveBlobFileGarbageSize) > blob_bytes / 3 + buffer_bytes(options_);
-  if (collects != collects_blobs_
-      && db_->SetOptions({{"enable_blob_garbage_collection", collects ? "true" : "false"}}).ok()) {
-    collects_blobs_ = collects;
-    if (collects)
-      idle_rounds_ = idle_rounds_max;
-  }
-  if (removed_bytes_ > file_bytes_ / 4 + buffer_bytes(options_)) {
+  auto tolerated = [this](std::uint64_t share) {
+    return std::min<std::uint64_t>(share + buffer_bytes(options_),
+                                   is_tight_ ? free_bytes_ / free_space_divisor : UINT64_MAX);
+  };
+  collect_blobs(property(names::kLiveBlobFileGarbageSize) > tolerated(blob_bytes / 3));
+  if (removed_bytes_ > tolerated(file_bytes_ / 4)) {
     removed_bytes_ = 0;
     idle_rounds_ = idle_rounds_max;
     db_->SuggestCompactRange(db_->DefaultColumnFamily(), nullptr, nullptr).PermitUncheckedError();
   }
+}
+
+/// Rewrites one table file that keeps the oldest blob file alive. No other compaction may ever reach it. False: there is none.
+static bool release_oldest_blob_file(rocksdb::DB& db, std::uint64_t number) {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db.GetLiveFilesMetaData(&files);
+  auto found = std::ranges::find(files, number, &rocksdb::LiveFileMetaData::oldest_blob_file_number);
+  rocksdb::CompactionOptions plain;
+  plain.compression = rocksdb::kNoCompression;
+  return found != files.end() && found->level > 0 && db.CompactFiles(plain, {found->name}, found->level).ok();
 }
 
 /// Moves the deletions down by one level, and empties the oldest blob files. A suggestion leaves out the last level with files, so
@@ -298,10 +554,11 @@ void database::compact_while_idle() {
   using names = rocksdb::DB::Properties;
   if (property(names::kCompactionPending) > 0 || property(names::kNumRunningCompactions) > 0)
     return;
-  --idle_rounds_;
+  if (!is_tight_ || reclaim_.blob_share == 0 || !release_oldest_blob_file(*db_, reclaim_.oldest_blob_file))
+    --idle_rounds_;
   std::string new_files;
   db_->GetProperty(names::kNumFilesAtLevelPrefix + "0", &new_files);
-  if (collects_blobs_ || new_files != "0") {
+  if ((reclaim_.blob_share > 0 && !is_tight_) || new_files != "0") {
     rocksdb::WriteOptions in_memory;
     in_memory.disableWAL = true;
     if (db_->Delete(in_memory, "a").ok() && db_->Delete(in_memory, "q").ok())

@@ -1,7 +1,8 @@
 /// RocksDB for all partitions of a store, on a disk that may become full or fail. Thread-safe.
 ///
 /// RocksDB keeps no log here, because the Raft log has the entries. A write changes only memory, and a sync flushes that to a
-/// table file. So a crash leaves the state after some write. After an error of the disk, RocksDB refuses writes and serves reads.
+/// table file. So a crash leaves the state after some write. A full disk rejects writes and serves reads. Any other error
+/// stops both (failures.md).
 #pragma once
 
 #include <rocksdb/db.h>
@@ -13,9 +14,16 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
+#include "actors/store/empty_ranges.hpp"
+#include "actors/store/scrub.hpp"
+#include "actors/store/store_directory.hpp"
+#include "kommander/detail/checked_iterator.hpp"
+#include "kommander/detail/store_health.hpp"
 #include "kommander/store.hpp"
 
 namespace kommander::row_storage {
@@ -25,7 +33,16 @@ struct must_wait : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Throws `must_wait`, or the failure of the disk, unless the operation has succeeded.
+/// Thrown if this node's files or disk are at fault. The store stops when this leaves the database or `database::guarded`.
+struct store_failure : std::runtime_error {
+  explicit store_failure(const std::string& why)
+    : std::runtime_error{"the store of this node has failed, and no entry is at fault: " + why},
+      cause{why} {}
+
+  std::string cause;
+};
+
+/// Throws `must_wait` or `store_failure`, unless the operation has succeeded.
 void require_ok(const rocksdb::Status& outcome);
 
 [[noreturn]] void throw_damaged(const std::string& what);
@@ -53,17 +70,57 @@ using snapshot_ptr = std::shared_ptr<const rocksdb::Snapshot>;
 /// Receives a key and its record, and returns false to end the walk.
 using record_visitor = std::function<bool(std::string_view key, std::string_view record)>;
 
+/// Progress of the compactions that return the space of removed rows.
+struct reclaim_state {
+  double blob_share = 0; ///< Share of the blob files, the oldest ones, that compactions empty. 0: none.
+  std::uint64_t oldest_blob_file = 0;
+  unsigned paused_rounds = 0; ///< Idle rounds that continue after the next successful sync.
+};
+
+/// RocksDB 7.8 never runs a flush if a compaction fails between its scheduling and its start, and `Resume` then waits for it forever.
+/// So the error of a compaction waits for the flush of a sync, and the next sync waits for the end of that compaction.
+struct flush_gate {
+  std::mutex mutex;
+  std::atomic<bool> compaction_has_failed{false};
+};
+
 class database {
 public:
   /// Opens or creates the database for the rules with this name, or throws.
   database(store_options options, const std::string& rules);
   ~database();
 
+  /// Stops the store, and throws `store_failure`.
+  [[noreturn]] void fail(const std::string& why) const;
+
+  /// Runs work that uses the database. If the store has stopped by its end, `store_failure` replaces its outcome: an application
+  /// may have caught the error, and turned it into a result or a rejection.
+  void guarded(const std::function<void()>& work) const;
+
+  /// Sets a stopped database aside, and creates an empty one. An obstacle goes to `health`. No snapshot may be left.
+  void replace();
+
+  void remove_failed_files();
+
+  /// Verifies the next file, and returns the time until the next call. Not concurrently with `replace`.
+  time_span scrub();
+
+  const std::shared_ptr<detail::store_health> health = std::make_shared<detail::store_health>();
+
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
 
   /// Walks the keys from `first` to before `end`. Returns the key at which `max_skippable_internal_keys` has ended the walk, if any.
   std::optional<std::string> walk(const std::string& first, const std::string& end, const record_visitor& visit,
                                   rocksdb::ReadOptions options = {}) const;
+
+  /// Like `walk`, but seeks past the tombstones that earlier scans have met. It stops at about `skipped_max` other ones in a row, and
+  /// then returns the key at which to continue. 0: no limit.
+  std::optional<std::string> scan(const std::string& first, const std::string& end, const record_visitor& visit,
+                                  std::uint64_t skipped_max = 0) const;
+
+  /// Returns the sum of `record_digest` over the records with these ascending keys, which follow `prefix`. It uses point lookups.
+  [[nodiscard]] std::uint64_t digest_of(const std::string& prefix, const std::vector<std::string>& keys,
+                                        const rocksdb::ReadOptions& options) const;
 
   [[nodiscard]] snapshot_ptr snapshot() const;
 
@@ -91,6 +148,14 @@ public:
     removed_bytes_ += size;
   }
 
+  /// Notes the size of applied entries, which occupy the Raft log until the next sync.
+  void note_logged(std::uint64_t size) noexcept {
+    logged_bytes_ += size;
+  }
+
+  /// Sets the node's `disk_reserve_bytes`. Near the reserve, syncs and compactions hurry.
+  void set_reserve(std::uint64_t size);
+
   /// Returns the number of all records that were ever written or deleted.
   [[nodiscard]] std::uint64_t operations() const {
     return db_->GetLatestSequenceNumber();
@@ -102,15 +167,32 @@ public:
 
 private:
   void open();
-  void claim(const std::string& rules);
+  void check_files(const rocksdb::Options& all) const;
+  void flush();
+  void await_compactions();
+  void require_working() const;
+  void require_ok(const rocksdb::Status& outcome) const; ///< Unlike the free function, it also stops the store.
+  [[nodiscard]] store_directory directory() const;
+  void measure_disk();
+  void collect_blobs(bool is_wanted);
   void reclaim_space();
   void compact_while_idle();
   [[nodiscard]] std::uint64_t property(const std::string& name) const;
 
   store_options options_;
+  std::string rules_;
+  std::unique_ptr<rocksdb::Env> env_ = detail::checked_env(options_.env); ///< Outlives `db_`.
+  flush_gate gate_;
   std::unique_ptr<rocksdb::DB> db_;
+  mutable std::shared_mutex in_use_; ///< Exclusive while `db_` is replaced.
+  scrubber scrubber_;
   std::mutex syncing_;
-  bool collects_blobs_ = false; ///< True if compactions empty the oldest blob files. Protected by `syncing_`.
+  mutable empty_ranges empty_;
+  reclaim_state reclaim_; ///< Protected by `syncing_`.
+  std::atomic<std::uint64_t> reserve_bytes_{0};
+  std::atomic<std::uint64_t> free_bytes_{UINT64_MAX}; ///< Of the disk, at the last sync. Maximum: not measured.
+  std::atomic<bool> is_tight_{false};                 ///< True if the free space is near the reserve.
+  std::atomic<std::uint64_t> logged_bytes_{0};        ///< Since the last sync.
   std::atomic<std::uint64_t> begun_{0};
   std::atomic<std::uint64_t> synced_{0};
   std::atomic<std::uint64_t> unsynced_bytes_{0};

@@ -31,9 +31,34 @@ public:
       return false;
     if (body && body->deadline)
       *body->deadline -= steady_time_;
-    pack_row(part_, place, body);
+    totals.size += size;
+    totals.digest += pack_row(part_, place, body);
     return true;
   }
+
+  /// Adds the rows from `first` on, and returns the first place that did not fit, or `end`.
+  ///
+  /// Sizes cannot reveal a stale row of the right size. Point lookups do: they share no iterator with the scan.
+  std::string add_scan(const half& from, std::string_view first, const std::string& end,
+                       const rocksdb::ReadOptions& options) {
+    auto next = end;
+    std::vector<std::string> places;
+    std::uint64_t digest = 0;
+    auto visit = [&](std::string_view place, const row_body& body) {
+      if (!add(place, body)) {
+        next = place;
+        return false;
+      }
+      digest += record_digest(places.emplace_back(place), joined(body.head(), body.value.view()));
+      return true;
+    };
+    from.walk_rows(first, end, visit, options);
+    if (digest != from.db.digest_of(joined(from.prefix, table::rows), places, options))
+      throw_damaged("partition (a scan and point lookups return different rows)");
+    return next;
+  }
+
+  export_totals totals; ///< Of the added items.
 
 private:
   std::string& part_;
@@ -42,36 +67,51 @@ private:
   time_span steady_time_;
 };
 
-} // namespace
-
-state_chunk exports::next(const export_state& request, const half& from, const export_header& header) {
-  std::string data, next_key;
-  std::uint64_t digest = 0;
-  if (request.cursor.empty()) {
-    snapshots_[request.session] = from.db.snapshot();
-    digest = pack_header(data, header);
-  } else if (!snapshots_.contains(request.session)) {
-    throw std::runtime_error{export_has_ended};
-  }
-  auto options = in_bulk();
-  options.snapshot = snapshots_.at(request.session).get();
-  auto add = [&](std::string_view key, std::string_view record) {
-    if (!data.empty() && data.size() + key.size() + record.size() > request.bytes_max) {
-      next_key = key;
-      return false;
-    }
-    digest += pack_record(data, key.substr(sizeof(table)), record);
-    return true;
-  };
-  from.walk(std::max(joined(table::rows), std::string{request.cursor.view()}), end_of(table::rows), add, options);
-  return {bytes{std::move(data)}, bytes{next_key}, next_key.empty(), digest};
+void require_complete(std::uint64_t scanned, std::uint64_t recorded) {
+  if (scanned != recorded)
+    throw_damaged("partition (an export has found " + std::to_string(scanned) + " bytes of rows instead of "
+                  + std::to_string(recorded) + ")");
 }
 
-state_chunk exports::next(const export_range& request, const half& from, const export_header& header) {
+} // namespace
+
+/// The cursor has the totals so far and the next place, so a retry counts nothing twice.
+state_chunk exports::next(const export_state& request, const half& from, const export_header& header,
+                          std::uint64_t size) {
+  std::string data;
+  std::uint64_t digest = 0;
+  export_totals sent;
+  auto first = request.cursor.view();
+  if (first.empty()) {
+    snapshots_[request.session] = {from.db.snapshot(), header, size};
+    digest = pack_totals(data, {size}, header); // so the reader notices a missing end
+  } else if (!snapshots_.contains(request.session)) {
+    throw std::runtime_error{export_has_ended};
+  } else {
+    sent = {number_in<std::uint64_t>(first), number_in<std::uint64_t>(first.substr(sizeof sent.size))};
+    first = first.substr(sizeof sent);
+  }
+  const auto& own = snapshots_.at(request.session);
+  auto options = in_bulk();
+  options.snapshot = own.rows.get();
+  const auto end = joined(key_hash_max + 1);
+  share rows{data, request.bytes_max - std::min(request.bytes_max, data.size()), {}};
+  auto next_place = rows.add_scan(from, first, end, options);
+  digest += rows.totals.digest;
+  sent = {sent.size + rows.totals.size, sent.digest + digest};
+  if (next_place != end)
+    return {bytes{std::move(data)}, bytes{joined(sent.size, sent.digest, next_place)}, false, digest};
+  require_complete(sent.size, own.size);
+  pack_totals(data, sent, own.header);
+  return {bytes{std::move(data)}, {}, true, digest};
+}
+
+state_chunk exports::next(const export_range& request, const half& from, const export_header& header,
+                          std::uint64_t size) {
   if (!request.what.routed)
     throw std::invalid_argument{"the store moves rows only between partitions that own keys"};
   if (request.cursor.empty())
-    ranges_.insert_or_assign(request.session, range_export{request.what.range, joined(request.what.range.first)});
+    ranges_.insert_or_assign(request.session, range_export{request.what.range, size, joined(request.what.range.first)});
   auto found = ranges_.find(request.session);
   if (found == ranges_.end())
     throw std::runtime_error{export_has_ended};
@@ -91,36 +131,38 @@ state_chunk exports::next(const export_range& request, const half& from, const e
 /// Changes `own` only after all reads, which may throw.
 void exports::advance(range_export& own, const export_range& request, const half& from, const export_header& header) {
   std::string data;
-  pack_header(data, header);
   auto wanted = std::min(request.bytes_max, part_bytes_max);
   auto unsent = own.backlog.begin();
-  for (share changed{data, wanted, request.steady_time};
-       unsent != own.backlog.end() && changed.add(*unsent, from.body_at(*unsent));)
+  share changed{data, wanted, request.steady_time};
+  while (unsent != own.backlog.end() && changed.add(*unsent, from.body_at(*unsent)))
     ++unsent;
   const auto end = joined(own.keys.last + 1);
-  auto next_place = end;
   // The pass advances with each part, so it ends under any load.
   share fresh{data, wanted - std::min(data.size(), wanted / 4 * 3), request.steady_time};
-  auto add = [&](std::string_view place, const row_body& body) {
-    auto fits = fresh.add(place, body);
-    if (!fits)
-      next_place = place;
-    return fits;
-  };
-  from.walk_rows(own.next, end, add, in_bulk());
+  auto next_place = fresh.add_scan(from, own.next, end, in_bulk());
+  if (next_place == end)
+    require_complete(own.passed + fresh.totals.size, own.size);
+  std::string part;
+  pack_totals(part, {own.size, changed.totals.digest + fresh.totals.digest}, header);
+  part += data;
+  own.passed += fresh.totals.size;
   for (auto sent = own.backlog.begin(); sent != unsent; sent = own.backlog.erase(sent))
     own.backlog_bytes -= sent->size() + backlog_entry_bytes;
   own.next = std::move(next_place);
   own.asked = request.cursor;
   own.was_fenced = request.fenced;
-  own.given = {bytes{std::move(data)}, bytes{joined(++own.parts)}, own.next == end && own.backlog.empty()};
+  own.given = {bytes{std::move(part)}, bytes{joined(++own.parts)}, own.next == end && own.backlog.empty()};
 }
 
-void exports::note(std::string_view place) {
+void exports::note(std::string_view place, std::int64_t growth) {
   for (auto& [session, each] : ranges_) {
+    if (!each.keys.contains(hash_in(place)))
+      continue;
+    each.size += static_cast<std::uint64_t>(growth);
+    each.passed += place < each.next ? static_cast<std::uint64_t>(growth) : 0;
     if (each.backlog_bytes > backlog_bytes_max)
       each.backlog.clear(); // the size stays, so the next request fails
-    else if (each.keys.contains(hash_in(place)) && place < each.next && each.backlog.emplace(place).second)
+    else if (place < each.next && each.backlog.emplace(place).second)
       each.backlog_bytes += place.size() + backlog_entry_bytes;
   }
 }

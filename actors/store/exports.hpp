@@ -1,5 +1,5 @@
 /// Running exports of one partition. A snapshot reads a fixed state. A range reads the present rows in one pass, and repeats
-/// those that change behind its cursor.
+/// those that change behind its cursor. An export whose scan does not match the bucket sizes or point lookups fails the store.
 #pragma once
 
 #include <map>
@@ -14,11 +14,12 @@ inline constexpr std::size_t backlog_bytes_max = std::size_t{32} << 20;
 
 class exports {
 public:
-  state_chunk next(const export_state& request, const half& from, const export_header& header);
-  state_chunk next(const export_range& request, const half& from, const export_header& header);
+  /// `size`: the present size of the rows to export, from the bucket sizes. Only the first request of a session uses it.
+  state_chunk next(const export_state& request, const half& from, const export_header& header, std::uint64_t size);
+  state_chunk next(const export_range& request, const half& from, const export_header& header, std::uint64_t size);
 
-  /// Notes the change or the removal of a row.
-  void note(std::string_view place);
+  /// Notes the change or the removal of a row, and by how many bytes it has grown.
+  void note(std::string_view place, std::int64_t growth);
 
   void end(std::uint64_t session);
 
@@ -26,11 +27,19 @@ public:
   void end_ranges(hash_range keys);
 
 private:
+  struct snapshot_export {
+    snapshot_ptr rows;
+    export_header header;
+    std::uint64_t size = 0;
+  };
+
   struct range_export {
     hash_range keys;
+    std::uint64_t size = 0;             ///< Present size of all rows of `keys`.
     std::string next;                   ///< First place that the pass has not read.
     std::set<std::string> backlog = {}; ///< Places before `next` that have changed since their part.
     std::size_t backlog_bytes = 0;
+    std::uint64_t passed = 0; ///< Present size of the rows before `next`.
     std::uint64_t parts = 0;
     bytes asked = {};       ///< Cursor of the last request.
     state_chunk given = {}; ///< Its answer, for a repetition.
@@ -39,7 +48,7 @@ private:
 
   static void advance(range_export& own, const export_range& request, const half& from, const export_header& header);
 
-  std::map<std::uint64_t, snapshot_ptr> snapshots_;
+  std::map<std::uint64_t, snapshot_export> snapshots_;
   std::map<std::uint64_t, range_export> ranges_;
 };
 

@@ -52,6 +52,12 @@ void leave_out(size_changes& changes, hash_range keys, const size_histogram& siz
   }
 }
 
+std::uint64_t size_after(std::uint64_t size, const size_changes& changes) {
+  for (const auto& [bucket, growth] : changes)
+    size += static_cast<std::uint64_t>(growth.size);
+  return size;
+}
+
 import_result accepted(const applied& state) {
   return {true, {}, state.durable_index, state.state_bytes, state.middle};
 }
@@ -125,6 +131,7 @@ void partition_store::show() {
 }
 
 durable_state partition_store::handle(const get_durable_index& question) {
+  db_.set_reserve(question.disk_reserve_bytes);
   sync(); // the node may have restarted without this store
   exports_ = {};
   discard_arrival();
@@ -187,8 +194,8 @@ void partition_store::write(rocksdb::WriteBatch& batch, partition_head next, con
   if (sizes_.set(std::move(sizes)))
     shared_->partitions->set_counts(id_, sizes_.counts());
   db_.note_removed(before - std::min(before, sizes_.total()));
-  for (auto place : summary.places)
-    exports_.note(place);
+  for (auto [place, growth] : summary.places)
+    exports_.note(place, growth);
   for (const auto& key : summary.deadline_keys)
     deadlines_.note(key);
 }
@@ -255,6 +262,7 @@ applied partition_store::handle(const apply_entries& committed) {
 
 bytes partition_store::apply_one(const entry& next, std::uint32_t version, row_changes& changes, latest_times& times,
                                  std::exception_ptr& disk_error) const {
+  db_.note_logged(next.weight());
   if (next.key_hash > key_hash_max)
     throw refused{"the entry has no key, but each row of the store belongs to one; set the key of the proposal"};
   entry_writer rows{changes, next.key_hash, version, times.of({next.key_hash, next.key_hash})};
@@ -286,19 +294,26 @@ void partition_store::write_entries(const row_changes& changes, partition_head n
     result_records_.push_back(results.back().index);
 }
 
+size_changes partition_store::keeping_only(hash_range keys) const {
+  size_changes others;
+  if (keys.first > 0)
+    leave_out(others, {0, keys.first - 1}, sizes_, in_use(), shared_->rules);
+  if (keys.last < key_hash_max)
+    leave_out(others, {keys.last + 1, key_hash_max}, sizes_, in_use(), shared_->rules);
+  return others;
+}
+
+/// Reads no row of `keys`, even where they divide a bucket. So the result can verify a scan of them.
+std::uint64_t partition_store::size_of(hash_range keys) const {
+  return size_after(sizes_.total(), keeping_only(keys));
+}
+
 machine_answer partition_store::handle(const machine_query& question) {
   if (!shared_->rules.query)
     throw std::logic_error{"it answers no queries: set store_rules::query"};
   auto rows = in_use();
   auto keys = question.keys.value_or(hash_range{});
-  auto count = [&] {
-    size_changes moving;
-    if (keys.first > 0)
-      leave_out(moving, {0, keys.first - 1}, sizes_, rows, shared_->rules);
-    if (keys.last < key_hash_max)
-      leave_out(moving, {keys.last + 1, key_hash_max}, sizes_, rows, shared_->rules);
-    return sizes_.counts_after(moving);
-  };
+  auto count = [&] { return sizes_.counts_after(keeping_only(keys)); };
   return {shared_->rules.query(question, partition_reader{rows, keys, count})};
 }
 
@@ -309,7 +324,7 @@ due_work partition_store::handle(const find_due& question) {
 // -- snapshots ------------------------------------------------------------------------------------------------------
 
 state_chunk partition_store::handle(const export_state& request) {
-  return exports_.next(request, in_use(), {shared_->rules.name, head_.times});
+  return exports_.next(request, in_use(), {shared_->rules.name, head_.times}, sizes_.total());
 }
 
 void partition_store::handle(const end_export& request) {
@@ -331,7 +346,8 @@ import_result partition_store::handle(const import_state& part) {
   }
   if (!arrival_ || arrival_->offset != part.offset)
     return {false, "the part before offset " + std::to_string(part.offset) + " is missing"};
-  auto found = unpack(arrival_->rest.empty() ? part.data : bytes{joined(arrival_->rest.view(), part.data.view())});
+  auto found = unpack(arrival_->rest.empty() ? part.data : bytes{joined(arrival_->rest.view(), part.data.view())},
+                      arrival_->tally);
   if (auto why = refuse_import(found, part.last))
     return {false, *why};
   auto other = half_of(!head_.uses_second_half);
@@ -346,6 +362,8 @@ import_result partition_store::handle(const import_state& part) {
   auto sizes = arrival_->sizes.after(changes.add_to(batch, shared_->rules).sizes);
   auto times = found->header ? found->header->times : arrival_->times;
   if (part.last) {
+    if (auto why = found->tally.mismatch())
+      return {false, "the data are damaged: " + *why};
     switch_halves(batch, part.index, times, std::move(sizes));
     return accepted(report());
   }
@@ -355,6 +373,7 @@ import_result partition_store::handle(const import_state& part) {
   arrival_->rest = found->rest.compacted();
   arrival_->last_place = std::string{last_place};
   arrival_->times = times;
+  arrival_->tally = found->tally;
   return {true, {}};
 }
 
@@ -404,7 +423,8 @@ state_chunk partition_store::handle(const export_range& request) {
   auto wanted = request;
   if (shared_->rules.deadlines_are_dates)
     wanted.steady_time = {};
-  return exports_.next(wanted, in_use(), {shared_->rules.name, {head_.times.of(request.what.range)}});
+  return exports_.next(wanted, in_use(), {shared_->rules.name, {head_.times.of(request.what.range)}},
+                       request.cursor.empty() ? size_of(request.what.range) : 0);
 }
 
 import_result partition_store::handle(const import_range& part) {
@@ -417,6 +437,9 @@ import_result partition_store::handle(const import_range& part) {
     return {false, *why};
   if (!std::ranges::all_of(found->rows, [&](const auto& x) { return part.what.range.contains(hash_in(x.first)); }))
     return {false, "the data have rows outside of the keys " + to_string(part.what.range)};
+  auto& tally = found->tally;
+  if (tally.declared && tally.declared->digest != tally.counted.digest)
+    return {false, "the data are damaged: the digest of a part differs from that of its source"};
   if (part.offset == 0)
     drop_rows(part.what.range, head_.applied);
   row_changes changes{in_use()};
@@ -431,7 +454,13 @@ import_result partition_store::handle(const import_range& part) {
   if (found->header)
     next.times.add_arrival(part.what.range, found->header->times.own);
   rocksdb::WriteBatch batch;
-  write(batch, std::move(next), changes.add_to(batch, shared_->rules));
+  auto summary = changes.add_to(batch, shared_->rules);
+  if (part.last) { // after this part, the operation commits and the source deletes its rows
+    tally.counted.size = size_after(size_of(part.what.range), summary.sizes);
+    if (auto why = tally.mismatch())
+      return {false, *why};
+  }
+  write(batch, std::move(next), summary);
   return accepted(report());
 }
 

@@ -83,6 +83,7 @@ private:
     std::string last_place = {};
     latest_times times = {};
     size_histogram sizes = {};
+    export_tally tally = {};
   };
 
   /// Writes that wait for the same sync.
@@ -96,6 +97,8 @@ private:
   [[nodiscard]] std::string results_key(log_index last) const;
   [[nodiscard]] std::string sizes_key(std::uint32_t number) const;
   [[nodiscard]] size_histogram read_sizes(std::uint32_t records) const;
+  [[nodiscard]] size_changes keeping_only(hash_range keys) const;
+  [[nodiscard]] std::uint64_t size_of(hash_range keys) const;
   [[nodiscard]] std::vector<entry_result> results_after(log_index after) const;
   [[nodiscard]] std::optional<std::string> refuse_import(const std::optional<unpacked>& found, bool is_whole) const;
 

@@ -17,12 +17,26 @@ constexpr std::size_t item_head_bytes = 1 + 2 * sizeof(std::uint32_t);
 constexpr std::size_t header_bytes = 40; // fixed, because the test kit compares the sizes of exports
 constexpr std::size_t record_bytes_max = 1 + sizeof(std::uint64_t) + row_value_bytes_max;
 
-void pack_item(std::string& to, item_kind kind, std::string_view key, std::string_view head, std::string_view value) {
-  to += joined(kind, static_cast<std::uint32_t>(key.size()), static_cast<std::uint32_t>(head.size() + value.size()));
+/// End of a header record that holds `export_totals`. No real header has these key hashes.
+constexpr std::string_view totals_mark = "kommander.totals\xff\xff\xff\xff\xff\xff\xff\xff";
+
+std::uint64_t pack_item(std::string& to, item_kind kind, std::string_view key, std::string_view head,
+                        std::string_view value) {
+  auto size = head.size() + value.size();
+  to += joined(kind, static_cast<std::uint32_t>(key.size()), static_cast<std::uint32_t>(size));
   to.append(key).append(head).append(value);
+  return record_digest(key, std::string_view{to}.substr(to.size() - size));
 }
 
 bool take_item(unpacked& to, item_kind kind, std::string_view key, const bytes& record) {
+  if (kind == item_kind::header && to.header && to.header->rules != key)
+    return false;
+  if (kind == item_kind::header && record.size() == header_bytes && record.view().ends_with(totals_mark)) {
+    to.header = {std::string{key}, {}}; // the real one follows
+    to.tally.declared = {number_in<std::uint64_t>(record.view()), number_in<std::uint64_t>(record.view().substr(8))};
+    return true;
+  }
+  to.tally.counted.digest += record_digest(key, record.view());
   if (kind == item_kind::header) {
     if (record.size() != header_bytes)
       return false;
@@ -37,6 +51,7 @@ bool take_item(unpacked& to, item_kind kind, std::string_view key, const bytes& 
   auto body = kind == item_kind::row ? parse_body(record) : std::nullopt;
   if (key.size() < hash_bytes || hash_in(key) > key_hash_max || (!body && kind != item_kind::removal))
     return false;
+  to.tally.counted.size += body ? body->size_at(key) : 0;
   to.rows.emplace_back(key, std::move(body));
   return true;
 }
@@ -124,24 +139,40 @@ std::pair<std::string, std::optional<std::string>> bounds_of(const name_range& n
 std::uint64_t pack_header(std::string& to, const export_header& header) {
   const auto& [own, arrived, first, last] = header.times;
   auto record = joined(own.time, own.node, arrived.time, arrived.node, first, last);
-  pack_item(to, item_kind::header, header.rules, {}, record);
-  return record_digest(header.rules, record);
+  return pack_item(to, item_kind::header, header.rules, {}, record);
 }
 
-std::uint64_t pack_record(std::string& to, std::string_view place, std::string_view record) {
-  pack_item(to, item_kind::row, place, {}, record);
-  return record_digest(place, record);
+std::uint64_t pack_row(std::string& to, std::string_view place, const std::optional<row_body>& body) {
+  return body ? pack_item(to, item_kind::row, place, body->head(), body->value.view())
+              : pack_item(to, item_kind::removal, place, {}, {});
 }
 
-void pack_row(std::string& to, std::string_view place, const std::optional<row_body>& body) {
-  if (body)
-    pack_item(to, item_kind::row, place, body->head(), body->value.view());
-  else
-    pack_item(to, item_kind::removal, place, {}, {});
+std::uint64_t pack_totals(std::string& to, export_totals totals, const export_header& header) {
+  std::string after;
+  auto digest = pack_header(after, header);
+  pack_item(to, item_kind::header, header.rules, joined(totals.size, totals.digest + digest), totals_mark);
+  to += after;
+  return digest;
 }
 
-std::optional<unpacked> unpack(const bytes& data) {
+std::optional<std::string> export_tally::mismatch() const {
+  if (!declared || counted == *declared)
+    return std::nullopt;
+  if (counted.size == declared->size)
+    return "the digest of the copy differs from that of its source";
+  return "the copy has " + std::to_string(counted.size) + " bytes of rows, but its source has "
+         + std::to_string(declared->size);
+}
+
+bool begins_export(std::string_view data) {
+  return data.size() >= item_head_bytes && number_in<item_kind>(data) == item_kind::header
+         && number_in<std::uint32_t>(data.substr(1)) <= row_name_bytes_max
+         && number_in<std::uint32_t>(data.substr(1 + sizeof(std::uint32_t))) == header_bytes;
+}
+
+std::optional<unpacked> unpack(const bytes& data, const export_tally& before) {
   unpacked found;
+  found.tally = before;
   std::size_t at = 0;
   while (data.size() - at >= item_head_bytes) {
     auto item = data.view().substr(at);

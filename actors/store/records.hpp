@@ -122,18 +122,42 @@ struct export_header {
   latest_times times;
 };
 
-/// These append one item to an export. The first two return its share of the digest.
+/// What an export declares about itself, or what a reader has counted.
+struct export_totals {
+  std::uint64_t size = 0;   ///< Sum of `row_body::size_at` over the rows of the partition or range.
+  std::uint64_t digest = 0; ///< Sum of `record_digest` over the other items of a snapshot, or of one part of a range.
+
+  friend bool operator==(const export_totals&, const export_totals&) = default;
+};
+
+/// These append one item to an export, and return its share of the digest.
 std::uint64_t pack_header(std::string& to, const export_header& header);
-std::uint64_t pack_record(std::string& to, std::string_view place, std::string_view record);
-void pack_row(std::string& to, std::string_view place, const std::optional<row_body>& body);
+std::uint64_t pack_row(std::string& to, std::string_view place, const std::optional<row_body>& body);
+
+/// Appends the totals and a header, and returns the header's share of the digest, which it also adds to the totals. Release 0.9.0
+/// takes the totals for a header too, and uses only the last one.
+std::uint64_t pack_totals(std::string& to, export_totals totals, const export_header& header);
+
+/// Progress of a reader through an export.
+struct export_tally {
+  export_totals counted;
+  std::optional<export_totals> declared; ///< The latest ones. Unset: release 0.9.0 has made the export.
+
+  /// Returns the reason why a whole export is wrong. Unset: it matches its totals, or has none.
+  [[nodiscard]] std::optional<std::string> mismatch() const;
+};
 
 struct unpacked {
   std::optional<export_header> header;
   std::vector<std::pair<std::string, std::optional<row_body>>> rows; ///< By place. Unset: the row is removed.
   bytes rest;                                                        ///< Beginning of an incomplete item.
+  export_tally tally;
 };
 
-/// Unset: the data are damaged.
-std::optional<unpacked> unpack(const bytes& data);
+/// Unset: the data are damaged. `before`: the tally of the earlier parts of a snapshot.
+std::optional<unpacked> unpack(const bytes& data, const export_tally& before = {});
+
+/// True if the data begin like an export of a store, and not of another state machine.
+bool begins_export(std::string_view data);
 
 } // namespace kommander::row_storage

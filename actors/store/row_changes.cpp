@@ -105,7 +105,7 @@ change_summary row_changes::add_to(rocksdb::WriteBatch& batch, const store_rules
       if (!keeps_group && body)
         growth.count(rules, name, after.listed, 1);
     }
-    summary.places.emplace_back(place);
+    summary.places.emplace_back(place, after.size - before.size);
   }
   return summary;
 }

@@ -13,7 +13,8 @@ namespace kommander::row_storage {
 /// Effects of changes on the rest of a partition.
 struct change_summary {
   size_changes sizes;
-  std::vector<std::string_view> places;   ///< Changed rows. Valid as long as the `row_changes`.
+  /// Changed rows, each with its growth in bytes. Valid as long as the `row_changes`.
+  std::vector<std::pair<std::string_view, std::int64_t>> places;
   std::vector<std::string> deadline_keys; ///< New keys in the index of deadlines.
 };
 

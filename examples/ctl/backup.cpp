@@ -399,7 +399,8 @@ comparison describe(partition_id id, const std::string& leader, const state_verd
   comparison result{name + ": the replicas DIFFER (" + groups + ")" + missing, true};
   result.remedies = verdict.remedies(to_string(id), leader);
   if (result.remedies.empty())
-    result.text += ". No state has a majority: transfer the leadership to the right replica, and reseed the others";
+    result.text +=
+      ". " + verdict.doubt + ": find out which replica is right, transfer the leadership to it, and reseed the others";
   return result;
 }
 
@@ -409,7 +410,9 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   for (const auto& [node, answer] : all) {
     auto told = nlohmann::json::parse(answer.content, nullptr, false);
     if (answer.ok() && told.is_object())
-      digests.push_back({node, told.value("library", ""), told.value("bytes", ""), told.value("records", "0")});
+      digests.push_back(
+        {node, told.value("library", ""), told.value("bytes", ""), told.value("records", "0"),
+         told["size"].is_number_unsigned() ? std::optional{told["size"].get<std::uint64_t>()} : std::nullopt});
     else if (answer.status == 409 && answer.reason.find("passed") != std::string::npos)
       return std::nullopt; // the replica was ahead of the wanted entry
     else
@@ -418,7 +421,7 @@ std::optional<comparison> compare(partition_id id, const std::string& leader, co
   if (digests.empty())
     return comparison{"partition " + to_string(id) + " was not compared" + missing, false, false};
   std::ranges::sort(digests, {}, &state_digests::node);
-  return describe(id, leader, judge(digests), missing);
+  return describe(id, leader, judge(digests, all.size() - digests.size()), missing);
 }
 
 comparison compare_replicas(session& cluster, const options& line, partition_id id,
@@ -480,7 +483,7 @@ void compare_cluster(const options& line) {
     throw ending{
       exit_status::refused,
       "a state machine is not deterministic, has new rules without a new version, or has damaged data. Correct it, "
-      "then reseed each replica that differs from the majority"};
+      "then reseed each wrong replica"};
   if (!is_complete)
     throw ending{exit_status::outcome_unknown,
                  "not all replicas were compared. A comparison needs a leader, the HTTP port of each node, and a "

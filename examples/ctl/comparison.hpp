@@ -2,7 +2,9 @@
 #pragma once
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,9 +13,10 @@ namespace ctl {
 /// Answer of `GET /v1/partitions/<id>/digest`.
 struct state_digests {
   std::string node;
-  std::string library; ///< Digest of the library's state.
-  std::string bytes;   ///< Digest of the state machine's export.
-  std::string records; ///< Sum of the digests that the state machine has told. "0": none.
+  std::string library;                   ///< Digest of the library's state.
+  std::string bytes;                     ///< Digest of the state machine's export.
+  std::string records;                   ///< Sum of the digests that the state machine has told. "0": none.
+  std::optional<std::uint64_t> size = 0; ///< Of the export, in bytes. Unset: the node runs release 0.9.0.
 };
 
 enum class likeness { same, different, unknown };
@@ -21,6 +24,7 @@ enum class likeness { same, different, unknown };
 struct state_verdict {
   likeness found = likeness::same;
   std::vector<std::vector<std::string>> groups; ///< Nodes with equal digests, the largest group first.
+  std::string doubt = {}; ///< Reason why the largest group may be the wrong one. Empty: none is known.
 
   /// Returns the nodes outside a group that has more than half of all nodes. Empty: there is no such group.
   [[nodiscard]] std::vector<std::string> minority() const {
@@ -33,6 +37,8 @@ struct state_verdict {
   /// Returns the commands that make the replicas equal. A reseed copies the leader's state, so a right replica leads first.
   [[nodiscard]] std::vector<std::string> remedies(const std::string& partition, const std::string& leader) const {
     std::vector<std::string> commands;
+    if (!doubt.empty())
+      return commands;
     for (const auto& node : minority())
       commands.push_back("kommanderctl partition reseed " + node + " " + partition);
     if (!commands.empty() && std::ranges::count(groups.front(), leader) == 0)
@@ -41,8 +47,25 @@ struct state_verdict {
   }
 };
 
-/// Different bytes alone prove nothing, because the order of an export is free. `all` is not empty.
-inline state_verdict judge(const std::vector<state_digests>& all) {
+/// Snapshots copy a loss from one replica to the next, so a majority alone proves nothing. And a reseed cannot be undone.
+inline std::string doubt_about(const std::vector<std::string>& largest, const std::vector<state_digests>& all,
+                               std::size_t missing) {
+  if (2 * largest.size() <= all.size() + missing)
+    return "No state has a majority";
+  for (const auto& each : all)
+    if (!each.size)
+      return each.node + " runs a release that does not verify its exports";
+  auto common = std::ranges::find(all, largest.front(), &state_digests::node)->size;
+  for (const auto& each : all)
+    if (each.size > common && std::ranges::count(largest, each.node) == 0)
+      return each.node + " has more data than the majority (" + std::to_string(*each.size) + " bytes against "
+             + std::to_string(*common) + "), and may be the only intact replica";
+  return {};
+}
+
+/// Different bytes alone prove nothing, because the order of an export is free. `all` is not empty. `missing`: the number of
+/// replicas without digests.
+inline state_verdict judge(const std::vector<state_digests>& all, std::size_t missing = 0) {
   auto grouped = [&](auto key_of) {
     std::map<std::string, std::vector<std::string>> nodes;
     for (const auto& each : all)
@@ -59,7 +82,7 @@ inline state_verdict judge(const std::vector<state_digests>& all) {
   // Beside a replica with records, the sum 0 is that of an empty state.
   auto by_records = grouped([](const state_digests& x) { return x.library + ' ' + x.records; });
   if (by_records.size() > 1)
-    return {likeness::different, by_records};
+    return {likeness::different, by_records, doubt_about(by_records.front(), all, missing)};
   return all.front().records != "0" ? state_verdict{likeness::same, by_records}
                                     : state_verdict{likeness::unknown, by_bytes};
 }

@@ -1,5 +1,7 @@
 #include "net/http/copying.hpp"
 
+#include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <limits>
 #include <memory>
@@ -31,6 +33,9 @@ constexpr auto silence_time_max = 10s;
 
 /// Pause between two questions whether the leader's clock has passed a time.
 constexpr auto clock_pause = 100ms;
+
+/// Timeout of one attempt to confirm a leader.
+constexpr auto confirmation_timeout = 2s;
 
 /// Interval of the empty lines of a hold and of a digest.
 constexpr auto sign_of_life_interval = 250ms;
@@ -65,26 +70,32 @@ std::uint64_t number_in(const http_question& question, const char* name, std::ui
 
 constexpr auto number_max = std::numeric_limits<std::uint64_t>::max();
 
+/// A log without an end belongs to no backup, so it never uses the reserve.
+consumer copying_client(const http_question& question, bool has_end = true) {
+  return consumer_of(question.sender, has_end ? access_right::administer : access_right::read);
+}
+
+void take_place(admission_control::claim& place) {
+  if (auto taken = place.try_resize(1); !taken)
+    throw problem_of(taken.error());
+}
+
 } // namespace
 
 // -- one copy ---------------------------------------------------------------------------------------------------------
 
-partition_copy::partition_copy(const node_access& node, port_copies& all, partition_id partition, access_right right)
+partition_copy::partition_copy(const node_access& node, port_copies& all, partition_id partition, consumer client)
   : node_{node},
-    all_{all},
+    client_{std::move(client)},
+    place_{all.admission, client_resource::copies, client_},
     partition_{partition},
     number_{next_copy()} {
   auto handle = node_.handle();
-  if (auto most = right == access_right::administer ? copies_max : readers_max; ++all_.count > most) {
-    --all_.count;
-    throw problem{503, status::proposal_queue_full,
-                  "this node sends " + std::to_string(most) + " copies already: repeat the request later"};
-  }
+  take_place(place_);
   holder_ = spawn_holder(handle);
 }
 
 partition_copy::~partition_copy() {
-  --all_.count;
   caf::anon_send(holder_, end_copy{});
   try {
     caf::anon_send(caf::actor_cast<copy_source>(node_.handle()), end_copy{partition_, number_});
@@ -93,7 +104,8 @@ partition_copy::~partition_copy() {
 }
 
 void partition_copy::hold(log_index index) {
-  auto held = call(node_.handle(), retain{partition_, index, holder_}, answer_time);
+  auto held = call(caf::actor_cast<copy_source>(node_.handle()), retain_for_client{partition_, index, holder_, client_},
+                   answer_time);
   if (held)
     return;
   auto why = problem_of(held.error());
@@ -126,9 +138,30 @@ std::optional<log_index> partition_copy::last_until(std::uint64_t milliseconds) 
   what.node = node_.ask(get_leader{partition_}).leader.id;
   auto leader = node_.ask(std::move(what));
   if (leader.clock.milliseconds() <= milliseconds || leader.partitions.empty()
-      || leader.partitions.front().role != raft_role::leader)
+      || leader.partitions.front().role != raft_role::leader || !is_confirmed(leader.partitions.front()))
     return std::nullopt;
   return leader.partitions.front().last; // read after the clock
+}
+
+/// A deposed leader does not know the entries that its successor has acknowledged (Raft paper, section 8).
+bool partition_copy::is_confirmed(const partition_status& leader) const {
+  auto barrier = call(node_.handle(),
+                      read_barrier{.partition = partition_,
+                                   .policy = read_policy::follower,
+                                   .timeout = confirmation_timeout,
+                                   .expected_term = leader.term},
+                      answer_time);
+  if (barrier || barrier.error().code != status::errored)
+    return barrier.ok();
+  // A stopped state machine rejects barriers, but its log must still get into a backup. The terms of the voters prove the same.
+  auto agree = [&](const std::vector<raft_id>& voters) {
+    auto has_term = [&](const auto& x) {
+      return !x.second.partitions.empty() && x.second.partitions.front().term == leader.term;
+    };
+    return 2 * std::ranges::count_if(node_.ask_all(voters, get_status{{partition_}}, confirmation_timeout), has_term)
+           > std::ssize(voters);
+  };
+  return agree(leader.voters) && (leader.former_voters.empty() || agree(leader.former_voters));
 }
 
 namespace {
@@ -138,13 +171,12 @@ namespace {
 /// Retains entries of any partitions between the copies of one visitor, as long as the visitor stays connected.
 class visitor_hold {
 public:
-  visitor_hold(const node_access& node, port_copies& all) : all_{all} {
+  visitor_hold(const node_access& node, port_copies& all, const consumer& client)
+    : all_{all},
+      place_{all.admission, client_resource::copies, client} {
+    take_place(place_);
     auto handle = node.handle();
     std::lock_guard guard{all_.mutex};
-    if (all_.holds.size() >= holds_max)
-      throw problem{503, status::proposal_queue_full,
-                    "this node has " + std::to_string(holds_max)
-                      + " holds already: end one, or repeat the request later"};
     while (all_.holds.contains(number_))
       ++number_;
     all_.holds.emplace(number_, spawn_holder(handle));
@@ -164,11 +196,12 @@ public:
 
 private:
   port_copies& all_;
+  admission_control::claim place_;
   std::uint64_t number_ = wall_microseconds(); ///< Differs from those before a restart.
 };
 
-http_answer open_hold(const http_services& services, const http_question&) {
-  auto hold = std::make_shared<visitor_hold>(services.node, services.copies);
+http_answer open_hold(const http_services& services, const http_question& question) {
+  auto hold = std::make_shared<visitor_hold>(services.node, services.copies, copying_client(question));
   http_answer answer{200, {}, "text/plain"};
   answer.next = [hold, is_first = true]() mutable -> std::optional<std::string> {
     if (std::exchange(is_first, false))
@@ -201,13 +234,13 @@ http_answer send_state(const http_services& services, const http_question& quest
   auto partition = question.partition();
   auto holder = holder_in(services, question);
   auto patience = services.config.snapshot_step_timeout;
-  auto copy = std::make_shared<partition_copy>(services.node, services.copies, partition, question.sender.right);
+  auto copy = std::make_shared<partition_copy>(services.node, services.copies, partition, copying_client(question));
   copy->hold({});
   services.node.ask(read_barrier{partition, read_policy::follower}); // the copy has all acknowledged entries
   auto first = copy->read_state(0, patience);
   copy->hold(first.index + 1);
   if (holder)
-    services.node.ask(retain{partition, first.index + 1, holder});
+    services.node.copy(retain_for_client{partition, first.index + 1, holder, copying_client(question)}, answer_time);
   http_answer answer{200, {}, "application/octet-stream"};
   answer.headers = {{"Kommander-Index", to_string(first.index)},
                     {"Kommander-Time", std::to_string(first.milliseconds)}};
@@ -228,7 +261,7 @@ http_answer send_state(const http_services& services, const http_question& quest
 class digest_stream {
 public:
   digest_stream(const http_services& services, const http_question& question)
-    : copy_{services.node, services.copies, question.partition(), question.sender.right},
+    : copy_{services.node, services.copies, question.partition(), copying_client(question)},
       patience_{services.config.snapshot_step_timeout},
       part_{copy_.read_state(0, part_time_max, log_index{number_in(question, "at", 0, number_max)})},
       data_begin_{head_bytes + read_little_endian(part_.data.view().substr(0, head_bytes))} {}
@@ -247,7 +280,8 @@ public:
     return text_of({{"index", part_.index.value()},
                     {"library", std::to_string(part_.library)},
                     {"bytes", digest_.text()},
-                    {"records", std::to_string(part_.records)}});
+                    {"records", std::to_string(part_.records)},
+                    {"size", offset_ - data_begin_}});
   }
 
 private:
@@ -339,8 +373,8 @@ http_answer send_log(const http_services& services, const http_question& questio
     until = number_in(question, "until", 0, hlc_timestamp::milliseconds_max);
   auto follows = number_in(question, "follow", 1, 1) == 1;
   auto holder = holder_in(services, question);
-  auto copy =
-    std::make_shared<partition_copy>(services.node, services.copies, question.partition(), question.sender.right);
+  auto copy = std::make_shared<partition_copy>(services.node, services.copies, question.partition(),
+                                               copying_client(question, until || !follows));
   auto stream = std::make_shared<log_stream>(std::move(copy), std::max(from, log_index{1}), until, follows);
   if (holder)
     services.node.ask(release{question.partition(), holder}); // the stream now retains what it still needs

@@ -1,7 +1,6 @@
 /// Copies of partitions for visitors: state and log. Each copy retains the entries that the visitor still needs.
 #pragma once
 
-#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <map>
@@ -13,13 +12,10 @@
 
 namespace kommander::net {
 
-/// Maximum number of holds at a port.
-inline constexpr std::size_t holds_max = 16;
-
 /// Copies and holds in progress at a port. Thread-safe.
 struct port_copies {
-  std::atomic<std::size_t> count{0}; ///< Number of copies.
-  std::mutex mutex;                  ///< Guards `holds`.
+  admission_ptr admission;
+  std::mutex mutex; ///< Guards `holds`.
   /// Owners of the entries that visitors retain between their copies, by the numbers of their holds.
   std::map<std::uint64_t, caf::actor> holds;
 };
@@ -27,11 +23,8 @@ struct port_copies {
 /// One copy. Its end releases the entries, and the export in the state machine.
 class partition_copy {
 public:
-  static constexpr std::size_t copies_max = 16;
-  static constexpr std::size_t readers_max = 12; ///< Without the right `administer`, so that backups find places.
-
   /// Throws `problem` if there are too many copies.
-  partition_copy(const node_access& node, port_copies& all, partition_id partition, access_right right);
+  partition_copy(const node_access& node, port_copies& all, partition_id partition, consumer client);
   ~partition_copy();
   partition_copy(const partition_copy&) = delete;
   partition_copy& operator=(const partition_copy&) = delete;
@@ -46,12 +39,15 @@ public:
   std::vector<entry> read_log(log_index first, std::chrono::milliseconds patience);
 
   /// Returns the last entry that can have a time up to `milliseconds`. Unset while this is not certain: the clock of the
-  /// leader must have passed this time.
+  /// leader must have passed this time, and a majority must have confirmed that leader since.
   std::optional<log_index> last_until(std::uint64_t milliseconds);
 
 private:
+  [[nodiscard]] bool is_confirmed(const partition_status& leader) const;
+
   const node_access& node_;
-  port_copies& all_;
+  const consumer client_;
+  admission_control::claim place_;
   const partition_id partition_;
   const copy_number number_;
   caf::actor holder_; ///< Owner of the retained entries.

@@ -15,10 +15,10 @@ constexpr std::pair<std::string_view, std::string_view> schema_table[] = {
   {"Proposed",
    "code:text outcome:text index:number ticket:text answer?:text answer_base64?:text results?:[PayloadResult]"},
   {"QueryAnswer", "index:number age_ms:number time:text answer?:text answer_base64?:text"},
-  {"Caller", "name:text right:text prefixes:[text] address:text"},
+  {"Caller", "name:text right:text prefixes:[text] actors:[text] address:text"},
   {"Done", "code:text transferred?:number version?:number"},
   {"Change", "operation:number partition:number generation:number phase:text"},
-  {"Digest", "index:number library:text bytes:text records:text"},
+  {"Digest", "index:number library:text bytes:text records:text size:number"},
   {"Member", "name:text id:number address:text client_address:text? zone:text role:text read_only:flag "
              "maintenance:flag format:number machine_version:number health:text silent_for_ms:number?"},
   {"Finding", "code:text severity:text node:text? partitions:[number] text:text remedy:text since_ms?:number"},
@@ -47,6 +47,7 @@ constexpr std::pair<std::string_view, std::string_view> schema_table[] = {
    "cluster_machine_version:number maintenance:flag disconnected:[text] refusals:[text] superseded:flag "
    "stalled:[StalledWork] syncs:number group_writes:number writes:number disk_bytes:number "
    "disk_free_bytes:number disk_reserve_bytes:number disk_full:flag disk_shortage:text log_failure:text "
+   "store_failure:text store_rebuilding:flag store_rebuilds:number "
    "queued_entries:number "
    "queued_bytes:number wal_queue_entries:number wal_queue_bytes:number figures:[FigureTable] partitions:[Replica]"},
   {"Preference", "node?:text zone?:text"},

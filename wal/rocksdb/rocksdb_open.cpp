@@ -1,6 +1,7 @@
 // Opens the RocksDB log: directory, settings of the database, and format version.
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
+#include <rocksdb/listener.h>
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
@@ -9,6 +10,8 @@
 
 #include "actors/common/descriptors.hpp"
 #include "actors/common/log.hpp"
+#include "kommander/detail/checked_iterator.hpp"
+#include "kommander/detail/rocksdb_records.hpp"
 #include "wal/directory.hpp"
 #include "wal/rocksdb/flush_rate_limiter.hpp"
 #include "wal/rocksdb/rocksdb_files.hpp"
@@ -62,6 +65,13 @@ public:
   }
 };
 
+class manifest_recorder final : public rocksdb::EventListener {
+public:
+  void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
+    detail::record_manifest_size(*db);
+  }
+};
+
 /// Sets what makes synced writes fast and table files cheap. Entries are written once, in order, and rarely read.
 void tune(rocksdb::Options& tuned, const rocksdb_wal_options& options) {
   tuned.write_buffer_size = options.write_buffer_bytes;
@@ -109,6 +119,7 @@ rocksdb::Options database_options(const std::string& path, const rocksdb_wal_opt
   all.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   all.info_log = std::make_shared<forwarding_logger>(path);
   all.info_log_level = rocksdb::WARN_LEVEL;
+  all.listeners.push_back(std::make_shared<manifest_recorder>());
   tune(all, options);
   return all;
 }
@@ -138,7 +149,7 @@ failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, cons
     if (!files)
       files = rocksdb::FileSystem::Default();
     auto patient = std::make_shared<patient_files>(preallocate_log_files(std::move(files)), path);
-    std::shared_ptr<rocksdb::Env> env{rocksdb::NewCompositeEnv(patient)};
+    std::shared_ptr<rocksdb::Env> env = detail::checked_env(nullptr, patient);
     if (auto checked = check_unused(path, *env); !checked)
       return checked.error();
     auto is_new = adapter_in(path).empty();
@@ -155,6 +166,7 @@ failure_or<std::unique_ptr<wal>> rocksdb_log::open(const std::string& path, cons
       return checked.error();
     if (auto marked = log->mark_.open(path, {is_new, log->database_->GetLatestSequenceNumber()}); !marked)
       return marked.error();
+    detail::record_manifest_size(*log->database_);
     if (!options.sync_writes)
       warn_about_missing_syncs(path);
     return std::unique_ptr<wal>{std::move(log)};
@@ -174,8 +186,10 @@ failure_or<done> rocksdb_log::check_format() {
   }
   if (!got.IsNotFound())
     return failed("read the format version", got);
-  std::unique_ptr<rocksdb::Iterator> any{database_->NewIterator({})};
+  auto any = detail::checked_iterator(*database_, {});
   any->SeekToFirst();
+  if (!any->status().ok())
+    return failed("be read", any->status());
   if (any->Valid())
     return failure{status::storage_failed, "the database in '" + path_ + "' is not a log of this library: it has no "
                                              + "format version; choose another directory"};

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "actors/common/disk_space.hpp"
+#include "kommander/detail/checked_iterator.hpp"
 #include "wal/format/record.hpp"
 
 namespace kommander {
@@ -285,7 +286,7 @@ failure_or<std::optional<std::pair<std::string, bytes>>> rocksdb_log::last(const
   options.iterate_lower_bound = &from;
   options.iterate_upper_bound = &to;
   options.fill_cache = false;
-  std::unique_ptr<rocksdb::Iterator> it{database_->NewIterator(options)};
+  auto it = detail::checked_iterator(*database_, options);
   it->SeekToLast();
   if (!it->status().ok())
     return failed("be read", it->status());
@@ -300,7 +301,7 @@ failure_or<done> rocksdb_log::scan(const wal_keys::range& keys, const take_recor
   options.iterate_upper_bound = &to;
   options.fill_cache = false;
   options.readahead_size = bytes_wanted == all_records ? std::size_t{2} << 20 : 0; // 0: RocksDB decides
-  std::unique_ptr<rocksdb::Iterator> it{database_->NewIterator(options)};
+  auto it = detail::checked_iterator(*database_, options);
   for (it->Seek(keys.from); it->Valid(); it->Next())
     if (!take(it->key().ToStringView(), bytes::copy(it->value().ToStringView())))
       return done{};

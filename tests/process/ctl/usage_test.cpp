@@ -138,6 +138,19 @@ CAF_TEST(the order of an export alone makes no replicas different) {
   CAF_CHECK(verdict("ll", "ab", "78").minority().empty());
 }
 
+CAF_TEST(check advises no reseed of a replica that may be the only intact one) {
+  auto advises = [](std::optional<std::uint64_t> common, std::uint64_t other, std::size_t missing) {
+    auto verdict =
+      ctl::judge({{"n1", "l", "a", "1", common}, {"n2", "l", "b", "2", other}, {"n3", "l", "a", "1", common}}, missing);
+    CAF_CHECK(verdict.remedies("1", "n1").empty() != verdict.doubt.empty());
+    return verdict.doubt.empty();
+  };
+  CAF_CHECK(advises(100, 100, 0) && advises(100, 70, 0));
+  CAF_CHECK(!advises(70, 100, 0));
+  CAF_CHECK(!advises(std::nullopt, 100, 0));
+  CAF_CHECK(!advises(100, 100, 2));
+}
+
 CAF_TEST(commands for a stopped node create no log at a mistyped path) {
   temporary_directory folder;
   std::filesystem::create_directories(folder / "n1/log");

@@ -63,7 +63,7 @@ bool may_include(const std::string& from, const std::string& to) {
     {"node",
      {"raft", "replicated", "swim", "wal_scheduler", "peers", "partition", "peer actors", "coordinator", "client",
       "diagnosis"}},
-    {"offline", {"raft", "replicated", "coordinator", "node"}},
+    {"offline", {"raft", "replicated", "coordinator", "node", "store"}},
   };
   if (from == "tests" || to == from || to == "include")
     return true;

@@ -19,6 +19,7 @@
 
 #include "actors/common/entry_line.hpp"
 #include "actors/common/running_digest.hpp"
+#include "actors/store/records.hpp"
 #include "kommander/testing/memory_wal_faults.hpp"
 #include "tests/support/map_machine.hpp"
 
@@ -415,6 +416,7 @@ CAF_TEST(data that are only in the log are restored from the log) {
     CAF_REQUIRE(!poison.ok());
     auto ticket = parse_timestamp(poison.error().message.substr(poison.error().message.rfind(' ') + 1));
     CAF_REQUIRE(ticket);
+    CAF_CHECK(seal_backup(files / "stopped", copy_all(old, files / "stopped")).ok()); // although no read barrier passes
     CAF_REQUIRE(test::eventually([&] { return call(old.node, rollback_proposal{first, *ticket}).ok(); }));
     for (std::uint64_t i = 1; i <= 100; ++i)
       CAF_REQUIRE(call(old.node, numbered(first, i)).ok());
@@ -497,17 +499,76 @@ CAF_TEST(each damaged or missing file is found) {
       auto log = restore_offline(memory_wal(), {backup, {raft_id{1}, {"127.0.0.1", 1}, "n1"}});
       CAF_CHECK(!log);
     };
-    auto flipped = content;
-    flipped[content.size() / 2] ^= 1;
-    expect_damage(flipped);
-    expect_damage(content.substr(0, content.size() / 2));
-    expect_damage({});
+    for (auto at : {std::size_t{0}, content.size() / 2, content.size() - 2}) {
+      auto flipped = content;
+      flipped[at] ^= 1;
+      expect_damage(flipped);
+      expect_damage(content.substr(0, at));
+    }
     std::filesystem::remove(path);
     CAF_CHECK(!check_backup(backup));
     store(path, content);
   }
   CAF_CHECK(seen >= 4u); // three exported states and the manifest
   CAF_CHECK(check_backup(backup).ok());
+}
+
+CAF_TEST(a backup is sealed only if its rows match their totals) {
+  crafted_backup x{true};
+  auto path = state_file_of(x.folder, first);
+  auto library = load(path);
+  library.resize(library.size() - check_backup(x.folder)->partitions.at(1).state_bytes);
+  auto seal = [&](const std::string& data) {
+    store(path, library + data);
+    return seal_backup(x.folder, x.time);
+  };
+  const row_storage::export_header header{"rules", {}};
+  const row_storage::row_body body{bytes{std::string(600'000, 'v')}};
+  std::string begin, row, end, old_begin;
+  auto digest = 2 * row_storage::pack_row(row, "hash", body);
+  digest += row_storage::pack_totals(begin, {2 * body.size_at("hash")}, header);
+  row_storage::pack_totals(end, {2 * body.size_at("hash"), digest}, header);
+  row_storage::pack_header(old_begin, header);
+  CAF_CHECK(seal(begin + row + row + end).value().warnings.empty());
+  CAF_CHECK_EQUAL(seal(old_begin + row).value().warnings.size(), 1u);
+  CAF_CHECK(!seal(begin + row + end));
+  CAF_CHECK(!seal(begin + row + row));
+  CAF_CHECK(!seal(begin + row + row.substr(0, row.size() - 1) + "w" + end));
+}
+
+CAF_TEST(a restore notices a file that shrinks after its check) {
+  for (auto has_states : {true, false}) {
+    crafted_backup x{has_states};
+    auto path = has_states ? state_file_of(x.folder, first) : log_file_of(x.folder, first);
+    auto restored = x.restore([&] {
+      std::filesystem::resize_file(path, has_states ? std::filesystem::file_size(path) - 1 : 0);
+      return memory_wal()();
+    });
+    CAF_CHECK(!restored && restored.error().message.find("changed during the restore") != std::string::npos);
+  }
+}
+
+CAF_TEST(a leader without a majority does not end the log of a backup) {
+  test::temporary_directory files{true};
+  stored_node one{"n1", files / "n1"};
+  CAF_REQUIRE(call(one.node, wait_for_leader{second}).ok());
+  auto replica = [&] { return call(one.node, get_partition_status{first}).value(); };
+  {
+    stored_node two{"n2", files / "n2", one.member("n1")};
+    CAF_REQUIRE(call(two.node, wait_for_join{}).ok());
+    CAF_REQUIRE(test::eventually([&] {
+      auto now = replica();
+      return now.voters.size() == 2 && now.commit == now.last;
+    }));
+  }
+  auto waits = false; // an empty line says so
+  httplib::Client client{"127.0.0.1", one.port};
+  client.set_read_timeout(40s);
+  client.Get("/v1/partitions/1/log?until=1&from=" + to_string(replica().last + 1), [&](const char*, std::size_t) {
+    waits = true;
+    return false;
+  });
+  CAF_CHECK(waits);
 }
 
 CAF_TEST(a manifest with a right digest and wrong content is refused) {

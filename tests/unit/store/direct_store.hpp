@@ -17,9 +17,13 @@ public:
     restart();
   }
 
-  void restart() {
+  void close() {
     partitions_.clear();
     shared.reset();
+  }
+
+  void restart() {
+    close();
     shared = std::make_shared<row_storage::shared_store>(store_options{directory / "store", memory_bytes_}, rules_);
   }
 
@@ -62,6 +66,7 @@ public:
   state_chunk move_part(export_range& request, time_span there = {}) {
     auto part = at(one).handle(request);
     import_range arriving{request.what, log_index{++last[two]}, request.cursor.empty() ? 0U : 1U, part.data};
+    arriving.last = part.last && request.fenced;
     arriving.steady_time = there;
     if (auto taken = at(two).handle(arriving); !taken.ok)
       throw std::runtime_error{taken.reason};

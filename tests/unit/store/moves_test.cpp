@@ -232,3 +232,56 @@ CAF_TEST(damaged and foreign data are refused and change nothing) {
   CAF_CHECK_EQUAL(x.list(two), "own= ");
   CAF_CHECK(x.open(two).index == log_index{1});
 }
+
+CAF_TEST(an export fails if a row has vanished or reappeared without an error) {
+  for (auto vanishes : {true, false})
+    for (std::optional<hash_range> keys : {std::optional<hash_range>{}, {hash_range{}}, {hash_range{2, 3}}}) {
+      direct_store x;
+      for (std::uint32_t i = 1; i <= 4; ++i)
+        x.apply(i, {put("a", "1")});
+      auto key = row_storage::joined('p', one.value(), "0r", std::uint32_t{3}, vanishes ? "a" : "b");
+      rocksdb::WriteBatch batch;
+      CAF_REQUIRE((vanishes ? batch.Delete(key) : batch.Put(key, std::string(1, '\0'))).ok());
+      x.shared->db.write(batch);
+      CAF_CHECK(
+        contains(thrown_by([&] { keys ? x.copy_keys(*keys) : void(x.snapshot()); }), "bytes of rows instead of"));
+    }
+}
+
+CAF_TEST(a snapshot with any flipped bit or missing end is right or rejected) {
+  direct_store x;
+  x.apply(1, {put("a", "1", 1s), put("b", "2")});
+  const std::string data{x.snapshot().data.view()};
+  for (std::size_t at = 1; at < data.size(); ++at) {
+    CAF_CHECK(!import_whole(x, bytes{data.substr(0, at)}).ok);
+    auto flipped = data;
+    flipped[at] ^= 1;
+    CAF_CHECK(!import_whole(x, bytes{flipped}).ok || x.snapshot(two).data.view() == data);
+  }
+}
+
+CAF_TEST(the target of a move rejects a changed part and notices a lost one) {
+  direct_store x;
+  x.apply(1, {put("a", "1"), put("b", "2"), put("c", "3")});
+  x.apply(9, {put("own", "in the same bucket")}, two);
+  export_range request{moving({0, 5}), 1, {}, 1};
+  x.move_part(request);
+  auto lost = x.at().handle(request);
+  std::string changed{lost.data.view()};
+  changed.back() = '7';
+  CAF_CHECK(contains(x.at(two).handle(import_range{request.what, log_index{60}, 1, bytes{changed}}).reason, "digest"));
+  request.cursor = lost.cursor;
+  CAF_CHECK(contains(thrown_by([&] { x.move_part(request); }), "68 bytes of rows, but its source has 102"));
+  x.copy_keys({0, 5});
+  CAF_CHECK_EQUAL(x.list(two), "a=1 b=2 c=3 own=in the same bucket ");
+}
+
+CAF_TEST(exports of release 0 9 have no totals and are accepted) {
+  direct_store x;
+  std::string data;
+  row_storage::pack_header(data, {"scripts", {}});
+  row_storage::pack_row(data, row_storage::joined(std::uint32_t{1}, "a"), row_storage::row_body{bytes{"1"}, true});
+  CAF_CHECK(import_whole(x, bytes{data}).ok);
+  CAF_CHECK(x.at(two).handle(import_range{moving(), log_index{60}, 0, bytes{data}, true}).ok);
+  CAF_CHECK_EQUAL(x.list(two), "a=1 ");
+}
