@@ -10,9 +10,6 @@
 
 namespace kommander {
 
-/// Connections for which a node raises the limit of open files. The port takes more if the limit is higher.
-inline constexpr std::size_t http_connections_min = 128;
-
 /// Checks the routes of the application. An error names the route, the rule and the remedy.
 failure_or<done> check_http_routes(const raft_config& config, const std::vector<http_route>& routes);
 
@@ -20,8 +17,8 @@ failure_or<done> check_http_routes(const raft_config& config, const std::vector<
 bool encrypts_http(const raft_config& config);
 
 /// Opens the port `http_port` at `host`, and returns its address. It closes with the node, and does not keep the node
-/// alive. An error names the wrong setting, the file or the address.
+/// alive. An error names the wrong setting, the file or the address. `has_private_log`: see `key_confinement::is_exclusive`.
 failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config,
-                                    std::vector<http_route> routes);
+                                    std::vector<http_route> routes, bool has_private_log);
 
 } // namespace kommander

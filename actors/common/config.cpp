@@ -88,6 +88,10 @@ constexpr setting_info limits[] = {
    "Maximum of the same time. Each wait is random between the two. One follower per partition stays near the minimum."},
   {MEMBER(proposal_timeout), timespan, "Time after which an uncommitted proposal is answered with `proposal_timeout`."},
   {MEMBER(payload_bytes_max), {1, message_bytes_max}, "Maximum bytes of a payload."},
+  {MEMBER(client_connections_max),
+   {16, 1'000'000},
+   "Maximum connections at `client_port` and `http_port` together. An eighth is reserved for administration, and one "
+   "credential gets about two thirds. A low limit of open files lowers it."},
   {MEMBER(disk_reserve_bytes),
    {},
    "Room that stays free on the disks of the log and of the state machine; at most a tenth of each disk. With less "
@@ -546,8 +550,35 @@ std::string_view to_string(access_right x) noexcept {
   return number < std::size(names) ? names[number] : "invalid";
 }
 
+failure_or<done> check_actor_patterns(const std::vector<std::string>& patterns) {
+  if (patterns.size() > actor_patterns_max)
+    return invalid_argument("the credential has " + std::to_string(patterns.size())
+                            + " actor patterns, but the maximum is " + std::to_string(actor_patterns_max)
+                            + ": use common prefixes, or several credentials");
+  for (const auto& each : patterns) {
+    auto slash = each.find('/'), star = each.find('*');
+    if (std::ranges::any_of(each, [](unsigned char c) { return c <= ' '; }))
+      return invalid_argument(
+        "an actor pattern has a space or a control character: end it with * before that character");
+    if (each.empty() || slash == 0 || each.ends_with('/')
+        || (star != each.npos && (star < slash || star + 1 != each.size())))
+      return invalid_argument("the actor pattern \"" + each + "\" is invalid: write TYPE, TYPE/NAME or TYPE/PREFIX*");
+  }
+  return done{};
+}
+
 bool caller::may_use(std::string_view key) const noexcept {
-  return prefixes.empty() || std::ranges::any_of(prefixes, [&](const auto& each) { return key.starts_with(each); });
+  return !is_limited() || std::ranges::any_of(prefixes, [&](const auto& each) { return key.starts_with(each); });
+}
+
+bool caller::may_use_actor(std::string_view type, std::string_view actor_name) const {
+  auto matches = [&](std::string_view pattern) {
+    auto slash = pattern.find('/');
+    auto names = slash == pattern.npos ? "*" : pattern.substr(slash + 1);
+    return pattern.substr(0, slash) == type
+           && (names.ends_with('*') ? actor_name.starts_with(names.substr(0, names.size() - 1)) : actor_name == names);
+  };
+  return !is_limited() || std::ranges::any_of(actors, matches);
 }
 
 std::span<const setting_group> setting_groups() {

@@ -102,7 +102,8 @@ void gateway_core::seal(const durable_id& actor, line& own, time_point now) {
   auto expires = now;
   for (const auto& each : own.requests) {
     size += each.size;
-    if (next.requests.size() == batch_requests_max || (size > batch_bytes_max && !next.requests.empty()))
+    if (next.requests.size() == (own.singles > 0 ? 1 : batch_requests_max)
+        || (size > batch_bytes_max && !next.requests.empty()))
       break;
     next.requests.push_back(each.what);
     expires = each.expires;
@@ -130,7 +131,13 @@ void gateway_core::answered(const durable_id& actor, std::uint64_t attempt, cons
     return;
   auto& own = at->second;
   own.attempt = 0;
-  if (!reply) {
+  if (!reply && reply.error().code == status::unauthorized && !own.sealed->is_uncertain) {
+    // The port rejects a whole batch for one forbidden message, which must not fail the others.
+    if (auto count = std::exchange(own.sealed, std::nullopt)->open; count > 1)
+      own.singles = count;
+    else
+      end_first(own, reply.error());
+  } else if (!reply) {
     auto code = reply.error().code;
     auto is_unknown = outcome(code) == proposal_outcome::unknown;
     own.sealed->is_uncertain = own.sealed->is_uncertain || is_unknown;
@@ -230,6 +237,7 @@ void gateway_core::give_up_first(line& own, const failure& why) {
 void gateway_core::end_first(line& own, failure_or<bytes> outcome, std::optional<time_point> served_at) {
   auto first = std::move(own.requests.front());
   own.requests.pop_front();
+  own.singles -= own.singles > 0 ? 1 : 0;
   requests_ -= 1;
   bytes_ -= first.size;
   auto added = first.expires + grace_ - options_.timeout;

@@ -80,6 +80,7 @@ private:
     std::uint64_t attempt = 0; ///< Attempt on its way. 0: none.
     unsigned failures = 0;     ///< Number of attempts since the last progress.
     unsigned timeouts = 0;     ///< Number of these without an answer in time.
+    std::size_t singles = 0;   ///< Number of the first requests that each need a batch of their own.
     std::optional<failure> cause;
     time_point pause_ends{};
     time_point due{}; ///< Its place in `due_`.

@@ -6,6 +6,7 @@
 
 #include "actors/durable/inspection.hpp"
 #include "actors/durable/json.hpp"
+#include "actors/durable/permissions.hpp"
 
 namespace kommander::durable {
 
@@ -141,7 +142,7 @@ struct route_call {
   template <class Question, class Show>
   void ask_inspector(Question question, Show show) const {
     inspect_later<Question>(
-      spawn_inspector(target.node, inspection_time), std::move(question),
+      spawn_inspector(target.node, inspection_time, request.sender), std::move(question),
       [to = reply, show](failure_or<answer_of<Question>> found) {
         to->send(found ? http_response{200, json_object(show(*found)) + "\n"} : http_error(found.error()));
       });
@@ -197,6 +198,9 @@ void serve_order(const route_call& at) {
 }
 
 void serve_message(const route_call& at, const detail::http_offer& offer, const std::string& name) {
+  if (auto denied =
+        check_message_access(at.request.sender, offer, name, at.request.headers.contains("idempotency-key")))
+    throw *denied;
   std::string_view body = at.request.body;
   auto payload = encoded_of_json(offer.message_shape, body.empty() ? "{}" : body, durable_message_bytes_max);
   if (!payload)
@@ -361,7 +365,8 @@ public:
                                        .path = std::move(path),
                                        .right = right,
                                        .openapi = std::move(openapi),
-                                       .handle = std::move(handle)});
+                                       .handle = std::move(handle),
+                                       .checks_actors = true});
   }
 
   void add_inspection() {
@@ -381,19 +386,19 @@ public:
       .is_audited = true;
   }
 
-  /// A message that only reads needs `write` too, as at the client port, which cannot tell it from the others.
-  void add_offers(const std::vector<detail::http_offer>& offers) {
+  void add_offers(std::vector<detail::http_offer> offers) {
+    std::erase_if(offers, [](const auto& x) { return x.message_shape == nullptr; });
     std::set<std::string> paths;
     for (const auto& offer : offers) {
       auto path = "/v1/actors/" + offer.type + "/{name}/" + offer.message;
       auto names = offer.type + offer.message;
       auto is_plain = std::ranges::all_of(names, [](char c) { return c > ' ' && c < '\x7f' && c != '/'; });
       if (is_plain && paths.insert(path).second)
-        add("POST", path, access_right::write, message_operation(offer), [offer](const route_call& at) {
-          serve_message(at, offer, at.request.path[0]);
-        }).body_bytes_max = message_body_bytes_max;
+        add("POST", path, offer.is_read ? access_right::read : access_right::write, message_operation(offer),
+            [offer](const route_call& at) { serve_message(at, offer, at.request.path[0]); })
+          .body_bytes_max = message_body_bytes_max;
     }
-    add("POST", "/v1/actors/{type}/{name}/{message}", access_right::write,
+    add("POST", "/v1/actors/{type}/{name}/{message}", access_right::read,
         operation_text("Sends a message that the application offers; each other one gets 404", {}, {key_parameter()},
                        object_schema({})),
         [offers](const route_call& at) { serve_any_message(at, offers); })
@@ -413,8 +418,8 @@ failure_or<std::vector<http_route>> http_routes(std::shared_ptr<const applicatio
                                                 std::function<std::optional<http_target>()> target) {
   for (const auto& offer : offers)
     if (code->find(offer.type) == nullptr)
-      return invalid_argument("offer_http names the type " + offer.type
-                              + ", but this node does not host it: add it to the types of spawn_durable");
+      return invalid_argument(std::string{offer.message_shape != nullptr ? "offer_http" : "offer"} + " names the type "
+                              + offer.type + ", but this node does not host it: add it to the types of spawn_durable");
   route_list routes{std::move(target)};
   routes.add_inspection();
   routes.add_offers(offers);

@@ -24,7 +24,8 @@ std::uint64_t mark_of(row_kind kind, const bytes& value);
 std::string audit_text_of_task(const worker_request& request);
 
 /// Starts an inspector. `to`: a `raft_actor` of this process, or a `client_actor`; the inspector keeps it alive. `timeout`: for a whole request.
-durable_inspector spawn_inspector(const feed_source& to, millis timeout);
+/// It sees only the actors within the limits of `sender`.
+durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender = {});
 
 /// Sends a request to an inspector, from any thread. `done` gets the answer or the error, once, and must not block.
 template <class Request>

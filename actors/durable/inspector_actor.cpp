@@ -1,6 +1,7 @@
 // The caller's side of an inspection.
 #include <algorithm>
 
+#include "actors/durable/permissions.hpp"
 #include "actors/durable/walks.hpp"
 
 namespace kommander::durable {
@@ -45,10 +46,11 @@ failure_or<bytes> payload_in(const bytes& reply) {
 
 class inspector_impl final : public durable_inspector::base {
 public:
-  inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout)
+  inspector_impl(caf::actor_config& config, caf::strong_actor_ptr to, millis timeout, caller from)
     : durable_inspector::base{config},
       to_{std::move(to)},
-      timeout_{timeout} {
+      timeout_{timeout},
+      sender_{std::move(from)} {
     const auto* local = to_ ? dynamic_cast<const caf::local_actor*>(to_->get()) : nullptr;
     is_client_ = local != nullptr && std::string_view{local->name()} == "kommander.client";
   }
@@ -153,6 +155,8 @@ private:
       return finish(*wrong);
     if (auto wrong = check_name("the name of an actor", wanted.actor.name))
       return finish(*wrong);
+    if (auto denied = check_actor_access(sender_, wanted.actor))
+      return finish(*denied);
     ask_store(hash_of(wanted.actor), read_actor{wanted.actor}, end,
               [finish](failure_or<bytes> found) { finish(found ? decode<actor_details>(*found) : found.error()); });
   }
@@ -177,7 +181,10 @@ private:
     if (!order)
       return finish(order.error());
     order->discards = discards;
-    auto key = request_key::of_hash(hash_of(parse_name(order->row)->actor));
+    auto owner = parse_name(order->row)->actor;
+    if (auto denied = check_actor_access(sender_, owner))
+      return finish(*denied);
+    auto key = request_key::of_hash(hash_of(owner));
     worker_request task{.name = host_name, .payload = encode(host_task{*order}), .key = key, .timeout = rest_of(end)};
     ask_source(std::move(task), [finish](failure_or<worker_result> found) {
       auto payload = found ? payload_in(found->answer) : found.error();
@@ -187,7 +194,9 @@ private:
 
   // -- walks ----------------------------------------------------------------------------------------------------------
 
-  void list(const read_listed& question, deadline end, inspected<const page_walk*> finish) {
+  void list(read_listed question, deadline end, inspected<const page_walk*> finish) {
+    if (auto denied = narrow_listing(sender_, question))
+      return finish(*denied);
     walk_all<page_walk>(
       [question](const partition_map& map) {
         return page_walk{question, map};
@@ -258,14 +267,15 @@ private:
 
   caf::strong_actor_ptr to_;
   millis timeout_;
+  caller sender_;
   bool is_client_ = false;
 };
 
 } // namespace
 
-durable_inspector spawn_inspector(const feed_source& to, millis timeout) {
+durable_inspector spawn_inspector(const feed_source& to, millis timeout, caller sender) {
   auto source = caf::actor_cast<caf::strong_actor_ptr>(to);
-  return source->home_system->spawn<inspector_impl>(source, timeout);
+  return source->home_system->spawn<inspector_impl>(source, timeout, std::move(sender));
 }
 
 } // namespace kommander::durable

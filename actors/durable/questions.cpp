@@ -86,7 +86,7 @@ struct inspection_reader {
   failure_or<bytes> operator()(const read_listed& wanted) const {
     if (!asked.keys || !asked.keys->contains(wanted.first_hash) || wanted.last_hash < wanted.first_hash)
       return wrong_key();
-    if (wanted.prefixes.size() > std::size(problem_rows))
+    if (wanted.prefixes.size() > listing_prefixes_max * actor_patterns_max)
       return invalid_argument("this question about durable actors has too many prefixes");
     listed_part found{.last_hash = std::min(wanted.last_hash, asked.keys->last), .types = type_names(code)};
     auto limit = std::clamp<std::size_t>(wanted.limit, 1, inspection_page_max);

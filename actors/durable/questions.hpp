@@ -22,9 +22,12 @@ namespace kommander::durable {
 /// Size after which a page, and each of its parts, takes no further row.
 inline constexpr std::size_t inspection_page_bytes = std::size_t{1} << 20;
 
+/// An inspector lists one prefix for each `problem_kind`. `narrow_listing` may divide each by the actor patterns.
+inline constexpr std::size_t listing_prefixes_max = 4;
+
 /// Asks for listed rows. The query has `first_hash` as its key. The reply is a `listed_part`.
 struct read_listed {
-  std::vector<std::string> prefixes; ///< Ascending; at most one for each `problem_kind`.
+  std::vector<std::string> prefixes; ///< Ascending; see `listing_prefixes_max`.
   std::string first = {};            ///< As in `name_range`.
   std::string end = {};              ///< As in `name_range`.
   std::uint64_t limit = 1;

@@ -10,7 +10,7 @@ namespace {
 // Limits of the answer to a pull. Its last message may exceed the bytes.
 constexpr std::size_t pulled_letters_max = 1024, pulled_bytes_max = std::size_t{256} << 10;
 
-/// Any client can propose, so a wrong entry must not stop the partition. That includes unknown fields, so a new
+/// An administrator can propose, so a wrong entry must not stop the partition. That includes unknown fields, so a new
 /// field needs a new version of the state machine: see actors/design/formats.md.
 template <class T>
 T decoded_or_refused(const bytes& data, const char* what) {
@@ -73,14 +73,21 @@ worker_request task_for(const std::vector<row>& due) {
 } // namespace
 
 store_rules make_rules(std::shared_ptr<const application> code) {
-  store_rules rules{.name = host_name, .apply = apply_step, .group_of = group_of, .deadlines_are_dates = true};
+  store_rules rules{.name = host_name,
+                    .version = guard_version,
+                    .apply = apply_step,
+                    .group_of = group_of,
+                    .deadlines_are_dates = true};
   rules.query = [code = std::move(code)](const machine_query& asked, const partition_rows& rows) {
+    if (asked.payload.view() == time_query)
+      return encode(partition_time{asked.steady_time, asked.version});
     auto question = decoded_or_refused<store_question>(asked.payload, "the query");
     if (const auto* wanted = std::get_if<pull>(&question))
       return encode(answer_pull(*wanted, rows.of(request_key::of_hash(hash_of(wanted->sender)))));
     return answer_inspection(*code, std::get<bytes>(question), asked, rows);
   };
   rules.on_deadline = [](const std::vector<row>& due, const key_rows&) { return task_for(due); };
+  rules.may_use_reserve = [](std::string_view type, const bytes&) { return type == removal_type; };
   return rules;
 }
 

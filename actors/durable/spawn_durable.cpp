@@ -7,6 +7,7 @@
 #include "actors/durable/gateway_actor.hpp"
 #include "actors/durable/http.hpp"
 #include "actors/durable/inspection.hpp"
+#include "actors/durable/permissions.hpp"
 #include "actors/durable/runtime.hpp"
 
 namespace kommander {
@@ -114,6 +115,7 @@ public:
     parts.http_routes.insert(parts.http_routes.end(), options_.http_routes.begin(), options_.http_routes.end());
     parts.listeners.insert(parts.listeners.end(), options_.listeners.begin(), options_.listeners.end());
     parts.report = make_report(code_, counters_, store_, options_.report);
+    parts.confine = confinement(options_.offers);
     parts.audit_worker = [own = std::move(parts.audit_worker)](const worker_request& request) {
       return request.name != host_name && own ? own(request) : audit_text_of_task(request);
     };

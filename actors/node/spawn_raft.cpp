@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "actors/caf/http_port.hpp"
+#include "actors/common/admission.hpp"
 #include "actors/common/descriptors.hpp"
 #include "actors/common/disk_space.hpp"
 #include "actors/common/entropy.hpp"
@@ -33,21 +34,17 @@ constexpr std::size_t application_descriptors = 128;
 
 /// Raises the limit of open files if necessary and allowed. Partitions need no files of their own.
 void provide_descriptors(const raft_config& config) {
-  auto connections = transport_context{}.connections_max;
-  if (config.client_port != 0)
-    connections += client_port_limits{}.connections_max;
-  if (config.http_port != 0)
-    connections += http_connections_min;
-  auto needed = count_open_descriptors() + log_descriptors_max + connections + application_descriptors;
+  auto needed =
+    count_open_descriptors() + log_descriptors_max + transport_context{}.connections_max + application_descriptors;
+  if (config.client_port != 0 || config.http_port != 0)
+    needed = std::max<std::size_t>(needed, admission_control::descriptors_for(config.client_connections_max));
   auto limit = raise_descriptor_limit(needed);
   auto log = component_logger("raft");
   if (limit.now > limit.before)
-    log->info("the limit of open files is raised from {} to {}: {} for the log, {} for connections, the others for the "
-              "application",
-              limit.before, limit.now, log_descriptors_max, connections);
+    log->info("the limit of open files is raised from {} to {}", limit.before, limit.now);
   if (limit.now < needed)
     log->warn("the limit of open files is {}, but this node may need {}. Near the limit, connections are refused and "
-              "writes are delayed. Raise the hard limit (ulimit -Hn, LimitNOFILE)",
+              "writes are delayed. Raise the hard limit (ulimit -Hn, LimitNOFILE), or lower client_connections_max",
               limit.now, needed);
 }
 
@@ -347,6 +344,7 @@ failure_or<done> prepare_log(node_parts& node, const raft_parts& parts, const st
     return log.error();
   auto reopening = std::make_shared<reopening_wal>(std::move(*log), parts.wal, node.disk);
   node.log = reopening;
+  node.disk->reserve_bytes = node.config.disk_reserve_bytes;
   node.gauge = std::make_shared<disk_gauge>(reopening, node.disk, node.config.disk_reserve_bytes);
   node.gauge->measure();
   if (auto made = make_machine(node, system_partition); !made)
@@ -486,7 +484,7 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, const raft_config& 
     return stop_after(finds.error());
   // The status of a node names its HTTP port, so that port opens before the first client can ask.
   if (config.http_port != 0) {
-    auto opened = open_http_port(system, node, config, std::move(routes));
+    auto opened = open_http_port(system, node, config, std::move(routes), confine.is_exclusive);
     if (!opened)
       return stop_after(opened.error());
     log->info("node {} has its console, metrics and probes at port {}", config.effective_node_name(), opened->port);

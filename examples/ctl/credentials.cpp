@@ -21,9 +21,10 @@ credential_row& listed_credential(cluster_folder& folder, const std::string& nam
 credential_row& new_credential(cluster_folder& folder, const folder_options& given) {
   if (given.right.empty())
     throw ending{exit_status::wrong_usage, "a new credential needs --right: monitor, read, write or administer"};
-  if (!given.prefixes.empty() && given.right != "read" && given.right != "write")
-    throw ending{exit_status::wrong_usage,
-                 "--prefix limits only the rights read and write, but the right is " + given.right};
+  if ((!given.prefixes.empty() || !given.actors.empty()) && given.right != "read" && given.right != "write")
+    throw ending{exit_status::wrong_usage, std::string{given.prefixes.empty() ? "--actor" : "--prefix"}
+                                             + " limits only the rights read and write, but the right is "
+                                             + given.right};
   auto& row = folder.add(given.name, given.right);
   for (const auto& prefix : given.prefixes) {
     if (!prefix.ends_with('/') || std::ranges::any_of(prefix, [](unsigned char c) { return c <= ' '; }))
@@ -31,13 +32,17 @@ credential_row& new_credential(cluster_folder& folder, const folder_options& giv
                    "--prefix is \"" + prefix + "\", but must end with '/', and have no blanks"};
     row.words.push_back("prefix=" + prefix);
   }
+  if (auto valid = kommander::check_actor_patterns(given.actors); !valid)
+    throw ending{exit_status::wrong_usage, valid.error().message};
+  for (const auto& pattern : given.actors)
+    row.words.push_back("actor=" + pattern);
   return row;
 }
 
 credential_row& renewed_credential(cluster_folder& folder, const folder_options& given) {
-  if (!given.right.empty() || !given.prefixes.empty())
+  if (!given.right.empty() || !given.prefixes.empty() || !given.actors.empty())
     throw ending{exit_status::wrong_usage,
-                 "--renew keeps the right and the prefixes: change them in " + folder.shown("credentials")};
+                 "--renew keeps the right and the limits: change them in " + folder.shown("credentials")};
   check_plain_name("the name of the credential", given.name, "-_.@", 64);
   return listed_credential(folder, given.name);
 }
@@ -87,17 +92,18 @@ void list_credentials(const options& line) {
              {"CERTIFICATE", "certificate"},
              {"UNTIL", "certificate_end"},
              {"TOKENS", "tokens", true},
-             {"PREFIXES", "prefixes"}},
+             {"PREFIXES", "prefixes"},
+             {"ACTORS", "actors"}},
             {}};
   for (const auto& row : folder.rows) {
     if (row.words.empty())
       continue;
     auto end = certificate_end(folder.shown(folder.home_of(row.words[0]) + "/client.pem"));
     auto is_near = end && *end - std::time(nullptr) < std::time_t{certificate_days} * 24 * 3600 / 5;
-    all.rows.push_back({row.words[0], row.words[1],
-                        row.takes_certificate() || !row.values_of("certificate-sha256=").empty(),
-                        value{end ? day_of(*end) : "", is_near ? tone::warning : tone::plain},
-                        row.values_of(token_word).size(), cell_of_texts(row.values_of("prefix="))});
+    all.rows.push_back(
+      {row.words[0], row.words[1], row.takes_certificate() || !row.values_of("certificate-sha256=").empty(),
+       value{end ? day_of(*end) : "", is_near ? tone::warning : tone::plain}, row.values_of(token_word).size(),
+       cell_of_texts(row.values_of("prefix=")), cell_of_texts(row.values_of("actor="))});
   }
   if (line.json)
     screen{}.write_json({{"credentials", all.json()}});

@@ -215,6 +215,11 @@ private:
       .add_option("--prefix", given.prefixes, "Allow only keys with this beginning, which ends with '/'. Repeatable")
       ->allow_extra_args(false)
       ->option_text("PREFIX");
+    adding
+      .add_option("--actor", given.actors,
+                  "Allow only these durable actors: TYPE, TYPE/NAME or TYPE/PREFIX*. Repeatable")
+      ->allow_extra_args(false)
+      ->option_text("PATTERN");
     adding.add_option("--proof", given.proofs, "certificate (default), token (enough for HTTP), or both with a comma")
       ->delimiter(',')
       ->allow_extra_args(false)
@@ -224,6 +229,7 @@ private:
     add_authority_password(adding);
     adding.footer("Examples:\n"
                   "  kommanderctl credential add ledger shop --right write --prefix shop/\n"
+                  "  kommanderctl credential add ledger teller --right write --actor 'account/eu-*'\n"
                   "  kommanderctl credential add ledger ann --right read --proof token");
     add_folder(add(object, "list", "List the credentials with their rights", list_credentials, access_right::none));
     auto& removing = add_folder(add(object, "remove", "Revoke a credential", remove_credential, access_right::none));

@@ -50,6 +50,7 @@ struct folder_options {
   std::string right;
   std::vector<std::string> proofs; ///< "certificate" and "token".
   std::vector<std::string> prefixes;
+  std::vector<std::string> actors;
 };
 
 /// Options and arguments of all commands. A command uses those that it declares.

@@ -323,7 +323,7 @@ store::store(caf::actor_system& system, kommander::client_actor client, std::chr
 
 store store::limited_to(const kommander::caller& sender) const {
   auto limited = *this;
-  limited.sender_ = sender.prefixes.empty() ? nullptr : std::make_shared<const kommander::caller>(sender);
+  limited.sender_ = !sender.is_limited() ? nullptr : std::make_shared<const kommander::caller>(sender);
   return limited;
 }
 

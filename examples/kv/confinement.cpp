@@ -16,6 +16,10 @@ using kommander::failure_or;
 /// The reason has only what the caller has sent, and its own prefixes.
 failure outside(const caller& sender, const std::string& what) {
   constexpr std::size_t listed_bytes_max = 300;
+  if (sender.prefixes.empty())
+    return {kommander::status::unauthorized, "the credential " + shown(sender.name)
+                                               + " is limited to durable actors, so it cannot use " + what
+                                               + ": give it a key prefix"};
   std::string own;
   auto next = sender.prefixes.begin();
   for (; next != sender.prefixes.end() && own.size() < listed_bytes_max; ++next)
@@ -24,6 +28,12 @@ failure outside(const caller& sender, const std::string& what) {
                                              + " is limited to the store's keys below " + own
                                              + (next != sender.prefixes.end() ? ", ..." : "") + ", so it cannot use "
                                              + what + ": use such keys, or another credential"};
+}
+
+failure not_of_store(const std::string& what) {
+  return {kommander::status::unauthorized,
+          "this node serves the key-value store, so " + what
+            + " needs the permission administer: use the store's requests, or an administrator's credential"};
 }
 
 failure foreign_key(const caller& sender, const std::string& key) {
@@ -93,7 +103,7 @@ struct request_check {
   }
 
   failure_or<bytes> operator()(forget_requests&) const {
-    return outside(sender, "a command of the leader");
+    return not_of_store("a command of the leader");
   }
 
   failure_or<bytes> operator()(read_key& wanted) const {
@@ -121,9 +131,10 @@ template <class Request>
 failure_or<bytes> check_request(const caller& sender, const bytes& payload) {
   auto found = kommander::decode<Request>(payload);
   if (!found)
-    return outside(sender, "a payload that is no request of the store");
+    return not_of_store("a payload that is no request of the store");
   auto wanted = std::move(found).value();
-  return std::visit(request_check{sender, payload}, wanted);
+  auto allowed = std::visit(request_check{sender, payload}, wanted);
+  return allowed && !sender.is_limited() ? payload : allowed;
 }
 
 /// True if an applied entry concerns keys of the caller. Its keys are in one folder, so they are all foreign or none is.
@@ -140,22 +151,24 @@ bool is_visible(const caller& sender, const bytes& payload) {
 kommander::failure_or<kommander::bytes> confine(const kommander::caller& sender,
                                                 const kommander::confined_request& request) {
   using use = kommander::confined_request::use;
-  if (sender.prefixes.empty())
-    return request.payload;
+  if (sender.is_limited() && sender.prefixes.empty()) // an empty `within` would stand for all keys
+    return confining::outside(sender, "the store");
   auto is_command = request.type == wire::entry_type;
   switch (request.kind) {
     case use::proposal:
       if (is_command)
         return confining::check_request<wire::command>(sender, request.payload);
-      return confining::outside(sender, "an entry of the type " + wire::shown(request.type));
+      return confining::not_of_store("an entry of the type " + wire::shown(request.type));
     case use::query: return confining::check_request<wire::question>(sender, request.payload);
     case use::entry:
       if (is_command && confining::is_visible(sender, request.payload))
         return request.payload;
       return kommander::failure{kommander::status::unauthorized, {}};
+    case use::feed:
+    case use::session_end: return request.payload;
     case use::worker: break;
   }
-  return confining::outside(sender, "a worker");
+  return confining::not_of_store("a request to a worker");
 }
 
 kommander::failure_or<kommander::done> check_watch(const kommander::caller& sender, const watch_request& what) {
@@ -167,7 +180,7 @@ kommander::failure_or<kommander::done> check_watch(const kommander::caller& send
 }
 
 kommander::key_confinement confinement() {
-  return confine;
+  return {confine, true};
 }
 
 } // namespace kv

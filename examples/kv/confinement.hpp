@@ -1,4 +1,4 @@
-/// Holds a credential to its prefixes. The client port and the HTTP routes both use these functions; rights.md has the rules.
+/// Holds a credential to the store's requests and to its prefixes. The client port and the HTTP routes both use these functions; rights.md has the rules.
 #pragma once
 
 #include "messages.hpp"

@@ -394,7 +394,7 @@ std::vector<kommander::http_route> http_routes(std::function<std::shared_ptr<con
         if (!keys)
           throw kommander::failure{kommander::status::restore_in_progress,
                                    "the node has not started yet. Repeat the request, or ask another node"};
-        if (!request.sender.prefixes.empty())
+        if (request.sender.is_limited())
           keys = std::make_shared<const store>(keys->limited_to(request.sender));
         handle(keys, std::move(request), reply);
       } catch (const kommander::failure& why) {

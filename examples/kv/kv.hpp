@@ -202,7 +202,7 @@ private:
 /// Returns the rules for `open_store`. Leases need `row_store::serve_deadlines`.
 kommander::store_rules rules();
 
-/// Returns the value for `raft_parts::confine`. Without it, the client port refuses each credential with prefixes.
+/// Returns the value for `raft_parts::confine`. It limits `read` and `write` to the store's own requests, and checks prefixes.
 kommander::key_confinement confinement();
 
 /// Returns the changes of an applied entry.

@@ -148,6 +148,7 @@ struct node_limits {
   std::size_t wal_node_queue_entries_max = 65'536;
   std::size_t wal_node_queue_bytes_max = std::size_t{64} << 20;
   std::size_t link_window_bytes = std::size_t{16} << 20;
+  std::uint32_t client_connections_max = 8192;
   std::uint64_t disk_reserve_bytes = std::uint64_t{1} << 30;
   std::uint64_t snapshot_bytes_per_second = std::uint64_t{64} << 20;
 };
@@ -200,6 +201,12 @@ struct raft_config : protocol_settings,
   [[nodiscard]] std::string effective_node_name() const;
 };
 
+/// Maximum number of `caller::actors` patterns. Each one costs a scan when the caller lists actors.
+inline constexpr std::size_t actor_patterns_max = 64;
+
+/// Checks the number and the syntax of `caller::actors` patterns. An error names the pattern and the rule.
+failure_or<done> check_actor_patterns(const std::vector<std::string>& patterns);
+
 /// Sender of a request at the client port or the HTTP port.
 struct caller {
   /// Name in the file of credentials. An unlisted caller has a description that begins with '*', which no name does.
@@ -207,6 +214,16 @@ struct caller {
   std::string address;                     ///< Numeric address of the connection, without the port.
   access_right right = access_right::none; ///< Right of its credential.
   std::vector<std::string> prefixes = {};  ///< If set: only keys that begin with one of them. Each ends with '/'.
+  /// If set: only durable actors that match one of these patterns: `TYPE`, `TYPE/NAME` or `TYPE/PREFIX*`.
+  std::vector<std::string> actors = {};
+
+  /// True if the credential has `prefixes` or `actors`. It may then use only the keys and actors that they name.
+  [[nodiscard]] bool is_limited() const noexcept {
+    return !prefixes.empty() || !actors.empty();
+  }
+
+  /// True if the caller may use the durable actor with this type and name.
+  [[nodiscard]] bool may_use_actor(std::string_view type, std::string_view actor_name) const;
 
   /// True if the caller may use this key, or all keys with this beginning.
   [[nodiscard]] bool may_use(std::string_view key) const noexcept;

@@ -370,15 +370,16 @@ using effect_view = failure_or<std::string> (*)(const bytes&);
 struct durable_options {
   /// Memory for all caches and unwritten changes, whatever the number of actors. At least 8 MiB.
   std::size_t memory_bytes = std::size_t{256} << 20;
-  std::chrono::milliseconds key_retention =
-    std::chrono::hours{24}; ///< Time for which an actor remembers an idempotency key; 1 s to 10 years.
+  /// Minimum time for which an actor remembers an idempotency key; 1 s to 10 years. It is steady time, so no clock
+  /// shortens it, and downtime does not count.
+  std::chrono::milliseconds key_retention = std::chrono::hours{24};
   std::chrono::milliseconds timeout{
     30'000}; ///< Time after which a request through a handle ends in any case; 10 ms to 1 h.
   std::vector<http_route> http_routes = {};   ///< Routes of the application, as in `raft_parts`.
   std::vector<event_listener> listeners = {}; ///< As in `raft_parts`.
   /// By the name of the effect. Use `on_effect`.
   std::map<std::string, std::function<void(const bytes&, const effect_info&)>, std::less<>> effects = {};
-  std::vector<detail::http_offer> offers = {}; ///< Use `offer_http`.
+  std::vector<detail::http_offer> offers = {}; ///< Use `offer` or `offer_http`.
   /// Shows an effect as JSON. Use `on_effect`.
   std::map<std::string, detail::effect_view, std::less<>> effect_views = {};
   std::function<application_report()> report = {}; ///< As in `raft_parts`. Its result follows that of the library.
@@ -401,7 +402,17 @@ struct durable_options {
     return *this;
   }
 
-  /// Offers these messages of `T` at the HTTP port, as JSON: `POST /v1/actors/<type>/<name>/<message>`.
+  /// Offers these messages of `T` to client processes. A `const` handler then needs the permission `read`, and any other
+  /// one `write`. A message that is not offered gets `unauthorized`, unless an administrator or a node sends it.
+  template <class T, class... Messages>
+  durable_options& offer() {
+    static_assert(sizeof...(Messages) > 0, "name each message that callers may send: offer<account, deposit>()");
+    if constexpr ((detail::check_message<T, Messages>() && ...))
+      (offers.push_back({detail::name_of<T>(), detail::name_of<Messages>(), detail::reads<T, Messages>}), ...);
+    return *this;
+  }
+
+  /// Offers these messages of `T` as `offer` does, and also at the HTTP port, as JSON: `POST /v1/actors/<type>/<name>/<message>`.
   template <class T, class... Messages>
   durable_options& offer_http() {
     static_assert(sizeof...(Messages) > 0, "name each message that callers may send: offer_http<account, deposit>()");

@@ -81,6 +81,9 @@ struct http_route {
   bool checks_keys = false;
   bool is_audited =
     false; ///< True if each request gets an audit line, as all changes and downloads with `administer` do.
+  /// True if the handler checks each durable actor with `sender.may_use_actor`. Otherwise a route that needs `read` or
+  /// more responds with 403 to credentials that are limited to actors.
+  bool checks_actors = false;
 };
 
 } // namespace kommander

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -165,10 +166,12 @@ discovery_ptr dns_discovery(dns_options options, transport_ptr net = {});
 struct confined_request {
   /// Origin of the payload.
   enum class use : std::uint8_t {
-    proposal, ///< One payload of a `propose` or `propose_batch`.
-    query,    ///< The payload of a `query`.
-    worker,   ///< The payload of a `worker_request`.
-    entry,    ///< An applied entry for a feed. After a failure, the feed leaves it out. A new payload is ignored.
+    proposal,    ///< One payload of a `propose` or `propose_batch`.
+    query,       ///< The payload of a `query`.
+    worker,      ///< The payload of a `worker_request`.
+    entry,       ///< An applied entry for a feed. After a failure, the feed leaves it out. A new payload is ignored.
+    feed,        ///< A feed's request for entries; no payload. Only with `key_confinement::is_exclusive`.
+    session_end, ///< A `close_session`; no payload. Only with `key_confinement::is_exclusive`.
   };
 
   use kind = use::proposal; ///< Origin of `payload`.
@@ -179,7 +182,21 @@ struct confined_request {
 /// Holds a caller with `prefixes` to its keys, because only the application knows the keys in a payload. Returns the payload
 /// that continues, usually the same one, or a failure with `unauthorized`. Several threads that actors share call it at the
 /// same time. It must not block. An exception counts as a failure.
-using key_confinement = std::function<failure_or<bytes>(const caller& sender, const confined_request& request)>;
+class key_confinement : public std::function<failure_or<bytes>(const caller& sender, const confined_request& request)> {
+public:
+  key_confinement() = default; ///< No check.
+
+  /// Takes the check, and the value of `is_exclusive`.
+  template <std::invocable<const caller&, const confined_request&> Check>
+  key_confinement(Check check, bool exclusive = false) // NOLINT: implicit on purpose
+    : function{std::move(check)},
+      is_exclusive{exclusive} {}
+
+  /// True if the node is a service whose log is private (net/services.md). The check then sees the requests of all
+  /// credentials, and accepts only the service's own. All others need `administer`, as do manual proposals, partition 0
+  /// and the HTTP routes of the log. Worker requests reach the check with `read`, so it must test `sender.right`.
+  bool is_exclusive = false;
+};
 
 /// Returns the text for the audit line of a request to a worker at the client port. Empty: it needs no line. Threads call it as
 /// they call a `key_confinement`. After an exception, the request gets a line with the worker's name.
@@ -227,11 +244,9 @@ failure_or<raft_actor> spawn_raft(caf::actor_system& system, raft_config config,
 
 // -- clients ------------------------------------------------------------------------------------------------------
 
-/// Limits of a client port against misuse.
+/// Limits of a client port against misuse. Connections and memory are limited per node (include/reference/admission.md).
 struct client_port_limits {
   std::size_t request_bytes_max = std::size_t{6} << 20; ///< Maximum request size. Larger ones close the connection.
-  std::size_t connections_max = 256;                    ///< Maximum number of connections. Further ones are closed.
-  std::size_t unsent_bytes_max = std::size_t{64} << 20; ///< Maximum bytes of answers for a slow client; then it is cut.
   std::chrono::milliseconds handshake_timeout{3000};    ///< Maximum duration of the authentication.
   std::uint32_t handshakes_per_second = 50; ///< Maximum failed handshakes per address, with authentication; bursts of
                                             ///< four times as many.

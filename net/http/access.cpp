@@ -1,5 +1,7 @@
 #include "net/http/access.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -30,7 +32,9 @@ bool is_from_elsewhere(const http_request& request) {
 std::optional<problem> refuse_foreign_page(const http_request& request, const access_rules& rules) {
   // A page elsewhere can give its own name the address of this node. Its requests then have that name.
   auto host = host_in(header_of(request, "host"));
-  if (rules.checks_host && !is_numeric_address(host) && host != "localhost" && !rules.hosts.contains(host))
+  auto matches = [&](const std::string& name) { return ::strcasecmp(name.c_str(), host.c_str()) == 0; };
+  if (rules.checks_host && !is_numeric_address(host) && !matches("localhost")
+      && std::ranges::none_of(rules.hosts, matches))
     return bad_input("the host \"" + host
                        + "\" is not a name of this node: use its address, or set advertised_host to this name",
                      421);
@@ -83,7 +87,8 @@ void check_access(request_head& head, const http_route& route, const access_rule
     return;
   }
   if (!refused && route.right != access_right::none) {
-    auto reason = is_known ? missing_right(found.sender, route.right, route.checks_keys) : found.problem;
+    auto reason =
+      is_known ? missing_right(found.sender, route.right, route.checks_keys, route.checks_actors) : found.problem;
     if (!reason.empty())
       refused = is_known ? bad_input(reason, 403)
                          : bad_input(reason + ": send a valid token as Authorization: Bearer TOKEN", 401);
@@ -128,11 +133,17 @@ bool request_pass::keeps_right() const {
   if (sender_.right == access_right::none)
     return true;
   auto found = control_->identify(proof_);
-  if (found.sender.right >= sender_.right && found.sender.prefixes == sender_.prefixes)
+  if (keeps_permissions(sender_, found.sender))
     return true;
   control_->audit().refuse(access_port::http, sender_, found.problem.empty(), request_,
-                           "the open request is closed, because its credential has lost rights or has other prefixes");
+                           "the open request is closed, because its credential has lost rights or has other limits");
   return false;
+}
+
+std::function<bool()> request_pass::credential_check() const {
+  return [control = control_, proof = proof_, before = sender_] {
+    return keeps_permissions(before, control->identify(proof).sender);
+  };
 }
 
 void request_pass::note_running() {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -40,8 +41,11 @@ public:
   /// Call it before another thread has this object.
   void take_body(std::string_view body);
 
-  /// False if the request must end: its credential now has a lower right, or other prefixes. This counts as a refusal.
+  /// False if the request must end: its credential now has a lower right, or other limits. This counts as a refusal.
   [[nodiscard]] bool keeps_right() const;
+
+  /// Returns the same test without an audit line, for the connection after the end of this request.
+  [[nodiscard]] std::function<bool()> credential_check() const;
 
   /// Logs once that the request has no result yet.
   void note_running();

@@ -1,6 +1,8 @@
 // Opens the HTTP port that the settings of a node demand.
 #include "actors/caf/http_port.hpp"
 
+#include <netdb.h>
+
 #include <thread>
 
 #include "net/discovery/resolve.hpp"
@@ -20,12 +22,28 @@ bool needs_encryption(const security_config& security, const endpoint& where) {
          || (is_authenticated && !is_loopback(where.host));
 }
 
+/// Returns what `hostname -f` prints for this host name, or an empty string. May block.
+std::string qualified_name(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_flags = AI_CANONNAME;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0)
+    return {};
+  std::string name = found->ai_canonname != nullptr ? found->ai_canonname : "";
+  ::freeaddrinfo(found);
+  return name;
+}
+
 failure_or<net::access_rules> rules_of(const raft_config& config, bool encrypted, std::shared_ptr<audit_trail> audit) {
   auto control = net::access_control::open(config.security, std::move(audit));
   if (!control)
     return control.error();
   net::access_rules rules{*std::move(control), config.security.mode == auth_mode::disabled && !encrypted};
-  for (const auto& host : {config.host, config.advertised_host, config.effective_node_name()})
+  auto machine = raft_config{}.effective_node_name(); // the default node name is the host name
+  auto listens_everywhere = config.host == "0.0.0.0" || config.host == "::";
+  for (const auto& host :
+       {config.host, config.advertised_host, config.node_name, machine, machine.substr(0, machine.find('.')),
+        rules.checks_host && listens_everywhere ? qualified_name(machine) : ""})
     if (!host.empty())
       rules.hosts.insert(host);
   return rules;
@@ -85,7 +103,7 @@ bool encrypts_http(const raft_config& config) {
 }
 
 failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor& node, const raft_config& config,
-                                    std::vector<http_route> routes) {
+                                    std::vector<http_route> routes, bool has_private_log) {
   auto at = net::own_address({config.host, config.http_port}, net::resolve);
   if (!at)
     return at.error();
@@ -103,13 +121,14 @@ failure_or<endpoint> open_http_port(caf::actor_system& system, const raft_actor&
   if (!rules)
     return rules.error();
   auto server = std::make_shared<http_server>(system, node, config, *std::move(rules));
-  auto table = net::all_routes(&server->services, config, std::move(routes));
+  auto table = net::all_routes(&server->services, config, std::move(routes), has_private_log);
   if (!table)
     return table.error();
   server->routes = std::move(table).value();
   auto socket = net::listen_at(*at);
   if (!socket)
     return socket.error();
+  parts.resources = server->copies.admission = admission_of(&system, node.id());
   parts.socket = *socket;
   parts.admit = [&all = *server](net::request_head& head, net::shown_proof proof) {
     return all.routes.admit(head, all.rules, std::move(proof));

@@ -30,8 +30,7 @@ using clock = std::chrono::steady_clock;
 using callback = std::function<void()>;
 using namespace std::chrono_literals;
 
-/// Descriptors for all other parts of the process, and the last ones, which no visitor gets.
-constexpr std::size_t descriptors_of_others = 2048;
+/// The last descriptors of the process, which no visitor gets.
 constexpr std::size_t descriptors_spared = 128;
 
 /// Bytes that a connection reads or writes in one turn.
@@ -60,7 +59,9 @@ constexpr auto tick_time = 100ms;
 /// Unsent bytes of a stranger at which the kernel takes no further ones. Its own limit is several mebibytes.
 constexpr int stranger_backlog_bytes = 16 << 10;
 
-/// `bytes` 0: the limit of the kernel.
+/// The same for other connections. Admission control cannot count what the kernel holds.
+constexpr int client_backlog_bytes = 256 << 10;
+
 void limit_backlog(int socket, int bytes) {
   ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);
 }
@@ -89,6 +90,13 @@ struct exchange {
   std::atomic<std::size_t> unsent{0}; ///< Bytes of its stream, also those on the way to the thread of the sockets.
   connection* owner = nullptr;        ///< Null: it has ended. Only for the thread of the sockets, like the next field.
   std::vector<callback> on_close;
+  std::optional<admission_control::read_permit>
+    permit; ///< Lasts until the handler responds, even if the visitor has left.
+
+  void finish_read(const http_response& response) {
+    if (permit)
+      permit->finish(response.body.size());
+  }
 };
 
 /// Memory of a connection, or of all, in bytes.
@@ -184,11 +192,13 @@ public:
     request_head head;
     admission admitted;
     std::shared_ptr<exchange> open;
+    consumer client;
+    callback handler; ///< Set while a read waits for response memory.
+    std::optional<admission_control::claim> stream;
     std::size_t head_bytes = 0;
     std::size_t body_bytes = 0;
-    clock::time_point paced{};    ///< Last time at which the body had its minimum speed.
-    clock::time_point reviewed{}; ///< Last check of its right.
-    bool has_events = false;      ///< True if the answer is an event stream.
+    clock::time_point paced{}; ///< Last time at which the body had its minimum speed.
+    bool has_events = false;   ///< True if the answer is an event stream.
   };
 
   connection(asio_port& port, tcp::socket socket, const sockaddr_storage& peer);
@@ -220,6 +230,17 @@ public:
   bool is_stranger = true;
   bool is_paused = false; ///< True if its body waits for memory.
   usage counted;
+  struct claims {
+    claims(const admission_ptr& control, const consumer& client)
+      : name{client.name},
+        place{control, client_resource::connections, client},
+        responses{control, client_resource::response_bytes, {client.name}} {}
+
+    std::string name;
+    admission_control::claim place, responses;
+    std::function<bool()> is_valid; ///< False after the revocation of the credential that holds these claims.
+  };
+  std::optional<claims> held; ///< Unset for a stranger.
   output out;
 
 private:
@@ -234,6 +255,7 @@ private:
   void read_request();
   bool read_head();
   void dispatch();
+  void start_handler();
   bool keeps_right(clock::time_point now);
   void refuse(const problem& why);
   void end_exchange();
@@ -244,7 +266,8 @@ private:
   asio_port& port_;
   tcp::socket socket_;
   channel_ptr tls_;
-  std::size_t tls_bytes_ = 0; ///< Memory of the handshake.
+  std::size_t tls_bytes_ = 0;          ///< Memory of the handshake.
+  clock::time_point reviewed_ = since; ///< Last check of the credential.
   std::string in_;
   std::unique_ptr<visit> visit_; ///< Null until the first byte of a request.
   bool is_greeted_ = false;      ///< True if the port has answered the first message of TLS.
@@ -252,6 +275,7 @@ private:
   turn turn_ = turn::given;
   bool awaits_input_ = false;
   bool awaits_room_ = false;
+  bool had_small_response_ = false;
   bool has_eof_ = false; ///< True if the visitor sends no further bytes.
 };
 
@@ -277,7 +301,7 @@ public:
   bool guarded(const callback& function) const noexcept;
 
   /// Gives the connection a place that strangers cannot take. Throws `problem`.
-  void promote(connection& one);
+  void promote(connection& one, const consumer& client);
 
   /// Makes the connection the last one to be closed for others.
   void touch(connection& one);
@@ -295,16 +319,12 @@ public:
     return !paused_.empty();
   }
 
-  /// Returns the maximum number of streams.
-  [[nodiscard]] std::size_t streams_max(bool of_strangers) const;
-
   /// Logs at most one line in five seconds.
   void complain(const std::string& text);
 
   const port_parts parts;
   const std::shared_ptr<mailbox> letters = std::make_shared<mailbox>();
   std::array<char, slice_bytes> buffer{};
-  std::array<std::size_t, 2> streams{}; ///< Number of streams, by `is_stranger`.
   work_lane handlers;
   work_lane handshakes;
 
@@ -314,6 +334,7 @@ private:
   void await_tick();
   void give_turns();
   void count(connection& one);
+  void limit_strangers();
   void close_stranger();
   bool close_slowest_reader(const connection& newest);
   void resume_body();
@@ -326,7 +347,7 @@ private:
   std::map<std::string, connection_list> strangers_; ///< By address, the least recently used first. No list is empty.
   connection_list proved_;                           ///< The least recently used first.
   std::size_t count_ = 0;
-  std::size_t count_max_ = 0;
+  std::size_t strangers_max_ = 0;
   usage total_;
   std::deque<std::weak_ptr<connection>> turns_;
   std::deque<std::weak_ptr<connection>> paused_;
@@ -361,6 +382,7 @@ public:
   void send(http_response answer) override {
     if (has_ended_.exchange(true))
       return;
+    exchange_->finish_read(answer);
     if (!is_stream_)
       pass_->note_answer(answer); // here, because the visitor may have left
     tell([answer = std::move(answer)](connection& to) mutable { to.answer(std::move(answer)); });
@@ -368,6 +390,7 @@ public:
 
   void begin_stream(http_response head) override {
     is_stream_ = true;
+    exchange_->finish_read(head);
     tell([head = std::move(head)](connection& to) mutable { to.begin_stream(std::move(head)); });
   }
 
@@ -584,6 +607,7 @@ void connection::close() {
   socket_.close(ignored);
   out = {};
   visit_ = nullptr;
+  held.reset();
   port_.forget(*this);
 }
 
@@ -600,7 +624,14 @@ void connection::check_times(clock::time_point now) {
       || (now_in == phase::head && !visit_ && age > limits.idle) || (now_in == phase::farewell && age > farewell_time)
       || (now_in == phase::handler && has_eof_ && age > limits.answer))
     return close();
-  if (now_in == phase::head && visit_ && age > limits.head)
+  if (held && !out.is_empty() && now - out.progress > admission_control::stall_timeout
+      && (held->responses.delays_reads() || held->responses.is_overdrawn())) {
+    port_.complain("slow readers are closed: " + held->responses.reject().message);
+    return close();
+  }
+  if (now_in == phase::handler && visit_->handler && age > limits.body)
+    refuse(problem_of(held->responses.reject()));
+  else if (now_in == phase::head && visit_ && age > limits.head)
     refuse(bad_input("the head of the request did not arrive in time", 408));
   else if (is_paused && age > limits.body)
     refuse({503, status::proposal_queue_full, "this node receives too many large bodies: repeat the request later"});
@@ -663,18 +694,23 @@ bool connection::read_head() {
   visit_->head_bytes = before - in_.size();
   visit_->head = std::move(*head);
   visit_->admitted = port_.parts.admit(visit_->head, {host, tls_ ? tls_->peer() : channel_peer{}});
-  if (is_stranger && visit_->admitted.route->right != access_right::none) {
-    port_.promote(*this);
-    limit_backlog(socket_.native_handle(), 0);
+  auto needed = visit_->admitted.route->right;
+  visit_->client = consumer_of(visit_->head.request.sender, needed);
+  if (needed != access_right::none && !(held && held->place.covers(visit_->client))) {
+    port_.promote(*this, visit_->client);
+    limit_backlog(socket_.native_handle(), client_backlog_bytes);
   }
+  if (needed != access_right::none)
+    held->is_valid = visit_->admitted.pass->credential_check();
   if (visit_->head.awaits_continue)
     out.add({"HTTP/1.1 100 Continue\r\n\r\n"});
   enter(phase::body);
-  visit_->paced = visit_->reviewed = since;
+  visit_->paced = since;
   return true;
 }
 
 void connection::dispatch() {
+  auto expects_small = had_small_response_ || visit_->head.request.method != "GET";
   auto request = std::move(visit_->head.request);
   request.body = std::move(visit_->reader->body());
   visit_->reader.reset();
@@ -682,25 +718,44 @@ void connection::dispatch() {
   auto open = visit_->open = std::make_shared<exchange>();
   open->owner = this;
   enter(phase::handler);
-  auto run = [&port = port_, admitted = visit_->admitted, open, request = std::move(request)]() mutable {
+  visit_->handler = [&port = port_, admitted = visit_->admitted, open, request = std::move(request)]() mutable {
     auto reply = std::make_shared<port_reply>(port, open, admitted.pass);
     if (!port.guarded([&] { admitted.route->handle(std::move(request), reply); }))
       reply->send(failed_handler("has thrown an exception, which the log of the node shows"));
   };
+  // The threads of the other lanes bound their responses.
+  if (visit_->admitted.route->right == access_right::read && visit_->admitted.lane == nullptr)
+    open->permit.emplace(port_.parts.resources, visit_->client, expects_small,
+                         [letters = port_.letters, weak = weak_from_this()] {
+                           letters->post([weak] {
+                             if (auto self = weak.lock()) {
+                               self->start_handler();
+                               self->step();
+                             }
+                           });
+                         });
+  start_handler();
+}
+
+void connection::start_handler() {
+  if (!visit_ || !visit_->handler || (visit_->open->permit && !visit_->open->permit->is_granted()))
+    return;
   auto& lane = visit_->admitted.lane != nullptr ? *visit_->admitted.lane : port_.handlers;
-  if (!lane.add({std::move(run), [open] { return open->is_open.load(); }}))
+  if (!lane.add({std::exchange(visit_->handler, {}), [open = visit_->open] { return open->is_open.load(); }},
+                visit_->client.name))
     answer(
       response_of({503, status::proposal_queue_full, "too many requests of this kind wait: repeat the request later"}));
 }
 
 /// Also makes a long request visible in the audit lines.
 bool connection::keeps_right(clock::time_point now) {
-  auto is_open = now_in == phase::body || now_in == phase::handler || now_in == phase::stream;
-  if (!is_open || now - visit_->reviewed < port_.parts.limits.review)
+  if (now - reviewed_ < port_.parts.limits.review)
     return true;
-  visit_->reviewed = now;
-  visit_->admitted.pass->note_running();
-  return visit_->admitted.pass->keeps_right();
+  reviewed_ = now;
+  auto is_open = now_in == phase::body || now_in == phase::handler || now_in == phase::stream;
+  if (is_open && now - since >= 1s)
+    visit_->admitted.pass->note_running();
+  return (!is_open || visit_->admitted.pass->keeps_right()) && (!held || !held->is_valid || held->is_valid());
 }
 
 /// Answers a request that no handler gets. The next request would begin in the middle of an unread body.
@@ -726,6 +781,7 @@ void connection::answer(http_response response) {
       response = failed_handler("has given an invalid answer: " + fault);
     if (visit_->admitted.pass)
       visit_->admitted.pass->note_answer(response);
+    had_small_response_ = response.body.size() <= admission_control::small_response_bytes;
     out.add({head_of(response, visit_->head.form, false)});
     if (sends_body(response.status, visit_->head.form))
       out.add({std::move(response.body)});
@@ -739,11 +795,10 @@ void connection::begin_stream(http_response head) {
     return;
   if (!fault_of(head).empty())
     return answer(std::move(head));
-  if (auto most = port_.streams_max(is_stranger); port_.streams[is_stranger] >= most) {
-    auto text = "this node has " + std::to_string(most) + " streams: close one";
-    port_.complain("a stream is refused: " + text);
-    return answer(response_of({503, status::proposal_queue_full, text}));
-  }
+  if (auto taken =
+        visit_->stream.emplace(port_.parts.resources, client_resource::streams, visit_->client).try_resize(1);
+      !taken)
+    return answer(http_error(taken.error()));
   auto& form = visit_->head.form;
   form.keeps_alive = form.keeps_alive && form.has_chunks;
   out.add({head_of(head, form, true)});
@@ -755,7 +810,6 @@ void connection::begin_stream(http_response head) {
   }
   if (error_code ignored; !form.has_chunks) // only a reset then shows that the stream is incomplete
     socket_.set_option(tcp::socket::linger{true, 0}, ignored);
-  ++port_.streams[is_stranger];
   enter(phase::stream);
   visit_->has_events = head.type.starts_with("text/event-stream");
   visit_->head_bytes = visit_->body_bytes = 0;
@@ -786,13 +840,13 @@ void connection::end_stream() {
 }
 
 void connection::end_exchange() {
-  if (now_in == phase::stream)
-    --port_.streams[is_stranger];
   if (!visit_ || !visit_->open)
     return;
   if (now_in == phase::stream)
     visit_->admitted.pass->note_result("closed before its end");
   visit_->admitted.pass->note_running(); // without a result, the visitor has left and the handler continues
+  visit_->stream.reset();
+  visit_->handler = {};
   auto ended = std::exchange(visit_->open, nullptr);
   ended->is_open = false;
   ended->owner = nullptr;
@@ -912,6 +966,8 @@ void asio_port::await_tick() {
       await_tick();
     std::erase_if(paused_, [](const auto& each) { return each.expired() || !each.lock()->is_paused; });
     auto now = clock::now();
+    parts.resources->tick(now);
+    limit_strangers();
     for (const auto& each : all())
       if (each->now_in != connection::phase::closed)
         each->check_times(now);
@@ -920,14 +976,6 @@ void asio_port::await_tick() {
 
 // -- the port: places -------------------------------------------------------------------------------------------------
 
-/// Leaves the low numbers to the other parts of the process, which may use `select`.
-int with_high_number(int socket) {
-  auto high = socket < FD_SETSIZE ? ::fcntl(socket, F_DUPFD_CLOEXEC, FD_SETSIZE) : -1;
-  if (high >= 0)
-    ::close(socket);
-  return high >= 0 ? high : socket;
-}
-
 void asio_port::await_visitors() {
   if (has_stopped_ || std::exchange(accepts_, true))
     return;
@@ -935,7 +983,7 @@ void asio_port::await_visitors() {
     accepts_ = false;
     await_tick();
     // So few that a flood cannot replace a new connection before its request is read.
-    for (std::size_t i = 0; i <= count_max_ / 64 && !has_stopped_; ++i)
+    for (std::size_t i = 0; i <= strangers_max_ / 64 && !has_stopped_; ++i)
       if (!accept_one() && errno != ECONNABORTED) {
         if (errno == EAGAIN)
           break;
@@ -957,13 +1005,11 @@ bool asio_port::accept_one() {
   if (accepted < 0)
     return false;
   auto limit = raise_descriptor_limit(0).now;
-  count_max_ = connections_allowed(limit, parts.limits.connections_max);
-  if (limit >= descriptors_of_others)
-    accepted = with_high_number(accepted);
-  if (count_ >= count_max_ || is_among_last_descriptors(accepted, descriptors_spared)) {
-    complain("connections without credentials are closed: the port has " + std::to_string(count_)
-             + " connections, and the limit of open files is " + std::to_string(limit));
-    if (strangers_.empty() && count_ >= count_max_ / 8) {
+  parts.resources->set_descriptor_limit(limit);
+  accepted = with_high_number(accepted);
+  if (is_among_last_descriptors(accepted, descriptors_spared)) {
+    complain("connections without credentials are closed: the limit of open files is " + std::to_string(limit));
+    if (strangers_.empty() && count_ >= limit / 64) {
       ::close(accepted);
       return true;
     }
@@ -987,7 +1033,16 @@ bool asio_port::accept_one() {
   next->place = list.insert(list.end(), next);
   ++count_;
   next->step();
+  limit_strangers();
   return true;
+}
+
+void asio_port::limit_strangers() {
+  strangers_max_ = parts.resources->unadmitted_max(this, count_ - proved_.size());
+  while (count_ - proved_.size() > strangers_max_) {
+    complain("connections without credentials are closed: the port has " + std::to_string(count_) + " connections");
+    close_stranger();
+  }
 }
 
 /// The address with the most strangers loses one, if possible one that waits for no handler.
@@ -1004,18 +1059,21 @@ void asio_port::close_stranger() {
     } -> close();
 }
 
-/// An eighth of the places remains for strangers, so that probes and new visitors get in.
-void asio_port::promote(connection& one) {
-  if (auto most = count_max_ - count_max_ / 8; proved_.size() >= most) {
-    auto text = "this node has " + std::to_string(most) + " connections with credentials: close some";
-    complain("idle connections are closed, and further ones are refused: " + text);
-    auto idle = std::ranges::find_if(proved_, [](const auto& each) { return each->is_idle(); });
-    if (idle == proved_.end())
-      throw problem{503, status::proposal_queue_full, text};
-    connection_ptr {
-      *idle
-      } -> close();
+/// A consumer at its limit gives up one of its own idle connections, never that of another.
+void asio_port::promote(connection& one, const consumer& client) {
+  auto taken = one.held.emplace(parts.resources, client).place.try_resize(1);
+  auto is_spare = [&](const auto& each) { return each->is_idle() && each->held && each->held->name == client.name; };
+  if (auto idle = taken ? proved_.end() : std::ranges::find_if(proved_, is_spare); idle != proved_.end()) {
+    complain("idle connections are closed: " + taken.error().message);
+    (*idle)->shared_from_this()->close();
+    taken = one.held->place.try_resize(1);
   }
+  if (!taken) {
+    one.held.reset();
+    throw problem_of(taken.error());
+  }
+  if (!one.is_stranger)
+    return;
   auto list = strangers_.find(one.address);
   proved_.splice(proved_.end(), list->second, one.place);
   one.is_stranger = false;
@@ -1037,11 +1095,6 @@ void asio_port::forget(connection& one) {
   count(one);
 }
 
-std::size_t asio_port::streams_max(bool of_strangers) const {
-  auto most = std::min(parts.limits.streams_max, count_max_ - count_max_ / 4);
-  return of_strangers ? most / 8 + 1 : most;
-}
-
 std::vector<connection_ptr> asio_port::all() const {
   std::vector<connection_ptr> result{proved_.begin(), proved_.end()};
   for (const auto& [address, list] : strangers_)
@@ -1053,28 +1106,32 @@ std::vector<connection_ptr> asio_port::all() const {
 
 void asio_port::count(connection& one) {
   auto before = std::exchange(one.counted, one.memory());
-  for (auto part : {&usage::of_strangers, &usage::arriving, &usage::handled, &usage::unsent})
+  for (auto part : {&usage::of_strangers, &usage::arriving, &usage::handled})
     total_.*part += one.counted.*part - before.*part;
+  if (one.held)
+    one.held->responses.resize(one.counted.unsent);
   if (finisher_ == &one && one.now_in != connection::phase::body)
     finisher_ = nullptr;
   resume_body();
 }
 
 void asio_port::account(connection& one) {
+  auto unsent = one.counted.unsent;
   count(one);
   while (total_.of_strangers > parts.limits.stranger_bytes) {
     complain("connections without credentials are closed: they need too much memory");
     close_stranger();
   }
-  while (total_.unsent > parts.limits.unsent_bytes && close_slowest_reader(one))
-    complain("slow readers are closed: the unsent answers need too much memory");
+  while (one.held && one.counted.unsent > unsent && one.held->responses.is_overdrawn() && close_slowest_reader(one))
+    complain("slow readers are closed: " + one.held->responses.reject().message);
 }
 
-/// Spares `newest`, so that one answer may exceed the limit. False: that is the case.
+/// Closes another connection of the same consumer, so one response may exceed the share. False: there is none.
 bool asio_port::close_slowest_reader(const connection& newest) {
   connection_ptr slowest;
   for (const auto& each : proved_)
-    if (each.get() != &newest && each->counted.unsent > 0 && (!slowest || each->out.progress < slowest->out.progress))
+    if (each.get() != &newest && each->counted.unsent > 0 && each->held && each->held->name == newest.held->name
+        && (!slowest || each->out.progress < slowest->out.progress))
       slowest = each;
   if (slowest)
     slowest->close();
@@ -1103,11 +1160,6 @@ void asio_port::resume_body() {
 }
 
 } // namespace
-
-std::size_t connections_allowed(std::size_t descriptor_limit, std::size_t connections_max) {
-  auto free = descriptor_limit - std::min(descriptor_limit, descriptors_of_others);
-  return std::min(connections_max, std::max({free, descriptor_limit / 8, std::size_t{8}}));
-}
 
 failure_or<std::unique_ptr<http_port>> make_http_port(port_parts parts) {
   auto socket = parts.socket;

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "actors/common/admission.hpp"
 #include "kommander/http.hpp"
 #include "net/http/access.hpp"
 #include "net/http/wire.hpp"
@@ -17,10 +18,7 @@ namespace kommander::net {
 
 /// A *stranger* is a connection that has had no request with a right yet. Probes come from strangers.
 struct http_limits {
-  std::size_t connections_max = 8192;                  ///< With few descriptors: `connections_allowed`.
-  std::size_t streams_max = 2048;                      ///< At most three quarters of the connections.
   std::size_t body_bytes = std::size_t{64} << 20;      ///< Bodies in memory, at which large bodies wait.
-  std::size_t unsent_bytes = std::size_t{128} << 20;   ///< Maximum unsent bytes of all connections.
   std::size_t stream_bytes = std::size_t{8} << 20;     ///< Maximum unsent bytes of one stream.
   std::size_t stranger_bytes = std::size_t{256} << 20; ///< Maximum memory of all strangers, mostly for TLS handshakes.
   std::chrono::milliseconds handshake{30'000};         ///< From the connect to the end of the TLS handshake.
@@ -29,11 +27,8 @@ struct http_limits {
   std::chrono::milliseconds body{30'000};              ///< For the whole body.
   std::chrono::milliseconds answer{30'000};            ///< For the visitor to read a part of the answer.
   std::chrono::milliseconds silence{15'000};           ///< Until an idle event stream gets a comment.
-  std::chrono::milliseconds review{1000};              ///< Between two checks of the right of an open request.
+  std::chrono::milliseconds review{200};               ///< Between two checks of the right of an open request.
 };
-
-/// Returns the number of connections that leave the log, the store and the other ports their descriptors.
-std::size_t connections_allowed(std::size_t descriptor_limit, std::size_t connections_max);
 
 /// Permission for a request, before its body is read.
 struct admission {
@@ -49,6 +44,7 @@ struct port_parts {
   std::function<admission(request_head& head, shown_proof proof)> admit;
   std::function<void(const std::string&)> warn; ///< Logs a line, from any thread of the port.
   http_limits limits = {};
+  admission_ptr resources = std::make_shared<admission_control>();
 };
 
 class http_port {

@@ -73,6 +73,7 @@ http_answer show_sender(const http_services&, const http_question& question) {
   return with_json({{"name", sender.name},
                     {"right", kommander::to_string(sender.right)},
                     {"prefixes", sender.prefixes},
+                    {"actors", sender.actors},
                     {"address", sender.address}});
 }
 

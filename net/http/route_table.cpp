@@ -180,6 +180,7 @@ description describe(const http_route& route, const parsed_path& path) {
     result["security"].push_back({{"token", description::array()}});
   result["x-right"] = kommander::to_string(route.right);
   result["x-checks-keys"] = route.checks_keys;
+  result["x-checks-actors"] = route.checks_actors;
   result["x-audited"] = needs_audit(route);
   if (path.parts.back() == rest_of_path)
     result["x-rest-of-path"] = true;

@@ -131,11 +131,15 @@ void http_lanes::finish() {
 }
 
 failure_or<route_table> all_routes(const http_services* services, const raft_config& config,
-                                   std::vector<http_route> added) {
+                                   std::vector<http_route> added, bool has_private_log) {
   std::vector<served_route> routes;
   for (const auto& table : {reading_routes(), changing_routes(), copying_routes()})
     for (const auto& own : table)
       routes.push_back(served(own, services, config));
+  // Each data route of the library bypasses the service, also one that is added later.
+  for (auto& each : routes)
+    if (has_private_log && each.route.right >= access_right::read)
+      each.route.right = access_right::administer;
   for (auto& route : added)
     routes.push_back({std::move(route)});
   return route_table::make(std::move(routes), named_schemas());

@@ -46,8 +46,8 @@ struct http_lanes {
   work_lane liveness, readiness, can_stop;
   work_lane views{4};
   work_lane changes{16, 256};
-  work_lane copies{partition_copy::copies_max, 256};
-  work_lane copy_pieces{partition_copy::copies_max + holds_max};
+  work_lane copies{admission_control::copies_max, 256};
+  work_lane copy_pieces{admission_control::copies_max};
 
   void finish();
 };
@@ -113,6 +113,6 @@ http_answer send_events(const http_services& services, const http_question& ques
 
 /// Returns the library's routes, and the `added` ones. `services` may be null if the table serves no request.
 failure_or<route_table> all_routes(const http_services* services, const raft_config& config,
-                                   std::vector<http_route> added);
+                                   std::vector<http_route> added, bool has_private_log = false);
 
 } // namespace kommander::net

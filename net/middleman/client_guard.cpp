@@ -1,15 +1,26 @@
 #include "net/middleman/client_guard.hpp"
 
+#include <list>
 #include <map>
 
 #include "actors/common/heard_names.hpp"
 #include "kommander/call.hpp"
-#include "kommander/detail/encoding.hpp"
+#include "net/middleman/request_check.hpp"
 #include "net/security/ownership.hpp"
 
 namespace kommander::net {
 
 struct connection_ended {};
+
+/// A queued read may be able to start.
+struct reads_due {
+  bool is_timer = false;
+};
+
+struct credentials_changed {};
+
+/// Timer message: the feeds of a revoked credential have had time to receive their errors.
+struct close_due {};
 
 /// Timer message: an audited request may still lack its result.
 struct audit_due {
@@ -20,6 +31,9 @@ struct audit_due {
 
 KOMMANDER_LOCAL_MESSAGE(20'806, kommander::net::connection_ended)
 KOMMANDER_LOCAL_MESSAGE(20'807, kommander::net::audit_due)
+KOMMANDER_LOCAL_MESSAGE(20'817, kommander::net::reads_due)
+KOMMANDER_LOCAL_MESSAGE(20'818, kommander::net::credentials_changed)
+KOMMANDER_LOCAL_MESSAGE(20'819, kommander::net::close_due)
 
 // clang-format off
 /// Expands `row(request, answer, right)` for each request of clients. Other types never pass the packet filter.
@@ -102,6 +116,15 @@ std::string audit_text_of(const Request& x, std::string_view name, access_right 
     return needed == access_right::administer ? std::string{name} + " of partition " + to_string(x.partition) : "";
 }
 
+template <class Request>
+std::string raw_audit_text(const Request& x, std::string_view name) {
+  auto text = "raw " + std::string{name};
+  if constexpr (requires { x.key.hash(), *x.partition; })
+    text += (x.partition ? " in partition " + to_string(*x.partition) : "")
+            + (x.key ? " for key hash " + std::to_string(x.key.hash()) : "");
+  return text;
+}
+
 std::string worker_audit_text(const worker_audit& describe, const worker_request& x) try {
   return describe ? describe(x) : std::string{};
 } catch (...) {
@@ -112,67 +135,66 @@ std::string audit_result(const failure& end) {
   return std::string{to_string(end.code)} + (end.message.empty() ? "" : ": " + end.message);
 }
 
-// -- prefixes of keys -------------------------------------------------------------------------------------------------
+applied_page revoked_feed() {
+  return {status::unauthorized,
+          {},
+          "the credential was revoked, or its permissions have changed: read the state again, and start a new feed"};
+}
 
-/// Applies the application's rule to the requests and feeds of a caller with prefixes.
-struct key_limits {
-  const key_confinement& confine;
-  const caller& sender;
+// -- admission --------------------------------------------------------------------------------------------------------
 
-  failure_or<done> apply(confined_request::use kind, std::string_view type, bytes& payload) const {
-    try {
-      auto allowed = confine(sender, {kind, type, payload});
-      if (!allowed)
-        return allowed.error();
-      payload = std::move(*allowed);
-      return done{};
-    } catch (...) {
-      return failure{status::unauthorized, "the application has thrown while it checked the keys of the request"};
-    }
+template <class T, class... Ts>
+constexpr bool is_any_of = (std::is_same_v<T, Ts> || ...);
+
+/// Returns the request slots that `x` takes. A shorter queue has a higher weight, so a share of the slots is a share of each
+/// queue. 0: the node responds at once, or the limits of a partition apply.
+template <class Request>
+std::size_t slots_of(const Request& x) {
+  if constexpr (std::is_same_v<Request, get_diagnosis>)
+    return admission_control::requests_max / 256 + 1;
+  else if constexpr (is_any_of<Request, get_status, get_metrics>)
+    return admission_control::requests_max / 1024 + 1;
+  else if constexpr (requires { x.forward, x.timeout; })
+    return x.forward || x.timeout.count() != 0 ? 1 : 0;
+  else
+    return std::is_same_v<Request, wait_for_leader> ? 1 : 0;
+}
+
+/// Estimates the feeds of a connection: each has one open read per partition.
+class feed_counter {
+public:
+  void add(partition_id partition) {
+    ++levels_[++reads_[partition]];
   }
 
-  failure_or<done> apply(propose& x) const {
-    for (auto& payload : x.payloads)
-      if (auto allowed = apply(confined_request::use::proposal, x.type, payload); !allowed)
-        return allowed;
-    return done{};
+  void remove(partition_id partition) {
+    auto level = reads_[partition]--;
+    if (--levels_[level] == 0)
+      levels_.erase(level);
+    if (level == 1)
+      reads_.erase(partition);
   }
 
-  failure_or<done> apply(propose_batch& x) const {
-    for (auto& each : x.entries)
-      if (auto allowed = apply(confined_request::use::proposal, each.type, each.payload); !allowed)
-        return allowed;
-    return done{};
+  [[nodiscard]] std::size_t feeds() const noexcept {
+    return levels_.size();
   }
 
-  failure_or<done> apply(query& x) const {
-    return apply(confined_request::use::query, {}, x.payload);
-  }
-
-  failure_or<done> apply(worker_request& x) const {
-    return apply(confined_request::use::worker, x.name, x.payload);
-  }
-
-  void filter(applied_page& page) const {
-    std::string kept;
-    byte_writer out{kept};
-    for (byte_reader in{page.entries}; in.ok() && in.remaining() > 0;) {
-      auto next = in.get_entry();
-      if (auto payload = next.payload; in.ok() && apply(confined_request::use::entry, next.type, payload))
-        out.put(next);
-    }
-    page.entries = bytes{std::move(kept)};
-  }
+private:
+  std::map<partition_id, std::size_t> reads_;
+  std::map<std::size_t, std::size_t> levels_; ///< Number of partitions with at least this many open reads.
 };
 
 // -- the actor --------------------------------------------------------------------------------------------------------
 
 class client_guard final : public caf::event_based_actor {
 public:
-  client_guard(caf::actor_config& config, std::shared_ptr<const guard_rules> rules, shown_proof proof)
+  client_guard(caf::actor_config& config, std::shared_ptr<const guard_rules> rules, shown_proof proof,
+               std::function<void()> close, std::shared_ptr<client_account> account)
     : caf::event_based_actor{config},
       rules_{std::move(rules)},
-      proof_{std::move(proof)} {}
+      proof_{std::move(proof)},
+      close_{std::move(close)},
+      account_{std::move(account)} {}
 
   const char* name() const override {
     return "kommander.client-guard";
@@ -188,17 +210,38 @@ public:
       monitor(node);
     else
       quit();
+    rules_->access->on_change(
+      id(), [self = caf::actor_cast<caf::actor>(this)] { caf::anon_send(self, credentials_changed{}); });
+    review_credential();
+    account_->open(consumer_of(granted_, access_right::read), waker());
+    auto on_reads = [this](const reads_due& due) {
+      has_read_timer_ = has_read_timer_ && !due.is_timer;
+      if (due.is_timer)
+        rules_->resources->tick(std::chrono::steady_clock::now());
+      start_reads();
+    };
+    auto on_change = [this](const credentials_changed&) { review_credential(); };
+    auto on_close = [this](const close_due&) {
+      if (close_)
+        close_();
+    };
     auto on_due = [this](const audit_due& due) {
       if (auto open = audited_.find(due.request); open != audited_.end())
         audit().note(open->second.sender, open->second.text, "running");
     };
     auto on_end = [this](const connection_ended&) {
-      has_connection_ = false;
+      // Running requests keep their claims for a while, or each reconnect would get a fresh share.
+      lingers_ = std::exchange(has_connection_, false) && running_ > 0;
+      if (lingers_)
+        delayed_send(this, admission_control::stall_timeout, connection_ended{});
+      place_.reset();
+      start_reads();
+      close_ = {};
       quit_if_done();
     };
 #define KOMMANDER_GUARDED(request, answer, right)                                                                      \
   , [this](request& x) { take<answer>(x, #request, access_right::right); }
-    return {on_due, on_end KOMMANDER_EACH_CLIENT_REQUEST(KOMMANDER_GUARDED)};
+    return {on_reads, on_change, on_close, on_due, on_end KOMMANDER_EACH_CLIENT_REQUEST(KOMMANDER_GUARDED)};
 #undef KOMMANDER_GUARDED
   }
 
@@ -206,6 +249,15 @@ public:
   void on_exit() override {
     if (auto node = raft())
       demonitor(node->address()); // otherwise the node keeps the memory of this actor until its own end
+    rules_->access->on_change(id(), {});
+    close_ = {};
+    feed_reads_.clear();
+    reads_.clear();
+    permit_.reset();
+    place_.reset();
+    stream_.reset();
+    if (auto account = std::exchange(account_, nullptr))
+      account->forget_guard();
     rules_.reset();
   }
 
@@ -213,6 +265,20 @@ private:
   struct audited_request {
     caller sender;
     std::string text;
+  };
+
+  /// Gets the node's response or an error, and returns the response for the client.
+  using responder = std::function<caf::message(cafx::message_content*, const caf::error&)>;
+
+  /// An admitted request, until it goes to the node.
+  struct admitted_request {
+    consumer client;
+    bool needs_permit = false; ///< True if its response can be large.
+    std::shared_ptr<admission_control::claim> held =
+      {}; ///< Its memory if it needs a permit, otherwise its slots. May be null.
+    caf::message what = {};
+    responder then = {};
+    caf::response_promise promise = {};
   };
 
   [[nodiscard]] caf::strong_actor_ptr raft() const {
@@ -231,21 +297,30 @@ private:
     auto text = audit_text_of(what, request_name, needed, from);
     if constexpr (std::is_same_v<Request, worker_request>)
       text = worker_audit_text(rules_->audit_worker, what);
-    auto allowed = problem.empty() ? permit(what, from, needed) : failure{status::unauthorized, problem};
+    request_check check{rules_->confine, from};
+    if (text.empty() && check.bypasses_service(what, needed))
+      text = raw_audit_text(what, request_name);
+    auto allowed = problem.empty() ? check.permit(what, needed) : failure{status::unauthorized, problem};
     if (!allowed) {
       audit().refuse(access_port::client, from, problem.empty(), text.empty() ? request_name : text,
                      allowed.error().message);
       return refuse<Answer>(allowed.error());
     }
+    auto admitted = admit(what, consumer_of(from, needed));
+    if (!admitted)
+      return refuse<Answer>(admitted.error());
     if constexpr (requires { bind_to(from, what); })
       bind_to(from, what);
     if constexpr (std::is_same_v<Request, read_applied>)
       return pass_read(std::move(what), std::move(from));
     else if constexpr (std::is_same_v<Request, commit_proposal> || std::is_same_v<Request, rollback_proposal>)
       if (text.empty())
-        return pass_decision(caf::make_message(std::move(what)), request_name, std::move(from));
+        return pass_decision(caf::make_message(std::move(what)), request_name, std::move(from), *std::move(admitted));
     if (!text.empty())
-      return pass_audited(caf::make_message(std::move(what)), {std::move(from), std::move(text)}, &end_of<Answer>);
+      return pass_audited(caf::make_message(std::move(what)), {std::move(from), std::move(text)}, &end_of<Answer>,
+                          *std::move(admitted));
+    if (admitted->needs_permit || admitted->held)
+      return pass(caf::make_message(std::move(what)), &unchanged<Answer>, *std::move(admitted));
     if (auto node = raft())
       delegate(caf::actor_cast<caf::actor>(node), std::move(what));
     else
@@ -253,23 +328,103 @@ private:
   }
 
   template <class Request>
-  failure_or<kommander::done> permit(Request& what, const caller& from, access_right needed) {
-    if (auto missing = missing_right(from, needed, static_cast<bool>(rules_->confine)); !missing.empty())
-      return failure{status::unauthorized, std::move(missing)};
-    if constexpr (requires(key_limits limits) { limits.apply(what); })
-      if (!from.prefixes.empty())
-        return key_limits{rules_->confine, from}.apply(what);
-    return kommander::done{};
+  failure_or<admitted_request> admit(const Request& what, consumer client) {
+    if constexpr (!is_any_of<Request, query, worker_request, get_pending_tickets>) {
+      return admit({std::move(client)}, client_resource::requests, slots_of(what));
+    } else {
+      std::size_t size = 1024;
+      if constexpr (requires { what.payload; })
+        size += what.payload.size();
+      if constexpr (requires { what.name; })
+        size += what.name.size();
+      auto is_free = reads_.empty() && size <= 16 << 10; // so the long queue of another connection locks nobody out
+      return admit({std::move(client), true}, client_resource::request_bytes, is_free ? 0 : size);
+    }
+  }
+
+  failure_or<admitted_request> admit(admitted_request next, client_resource what, std::size_t amount) {
+    if (!place_ || !account_->is_admitted || !place_->covers(next.client)) {
+      auto placed = place_.emplace(rules_->resources, client_resource::connections, next.client).try_resize(1);
+      account_->is_admitted = placed.ok();
+      if (!placed && !next.client.may_use_reserve) // idle clients without credentials can fill even the reserve
+        return placed.error();
+    }
+    if (amount == 0)
+      return next;
+    next.held = std::make_shared<admission_control::claim>(rules_->resources, what, next.client);
+    if (auto taken = next.held->try_resize(amount); !taken)
+      return taken.error();
+    return next;
+  }
+
+  std::function<void()> waker() {
+    return [weak = caf::weak_actor_ptr{ctrl()}] {
+      if (auto self = caf::actor_cast<caf::strong_actor_ptr>(weak))
+        caf::anon_send(caf::actor_cast<caf::actor>(self), reads_due{});
+    };
+  }
+
+  /// Only the first read waits for a permit, so the connections of a consumer take turns.
+  void start_reads() {
+    if (!has_connection_) {
+      permit_.reset();
+      for (auto& read : std::exchange(reads_, {})) // completes their audit lines
+        read.then(nullptr, error_of({status::stopping, "the connection has ended before the request has started"}));
+    }
+    for (; !reads_.empty() && (permit_ || !account_->is_congested()); reads_.pop_front()) {
+      auto& next = reads_.front();
+      if (!permit_)
+        permit_ =
+          std::make_shared<admission_control::read_permit>(rules_->resources, next.client, expects_small_, waker());
+      if (!permit_->is_granted())
+        break;
+      forward(std::move(next), std::exchange(permit_, nullptr));
+    }
+    if (permit_ && !std::exchange(has_read_timer_, true))
+      delayed_send(this, admission_control::tick_interval, reads_due{true});
+  }
+
+  /// Charges the response to a read, and returns its size. Only a query is discarded, because it has had no effect.
+  std::size_t charge(caf::message& response) {
+    auto is_query = response.match_elements<query_result>();
+    auto size = is_query ? response.get_as<query_result>(0).answer.size() : 0;
+    if (response.match_elements<worker_result>())
+      size = response.get_as<worker_result>(0).answer.size();
+    expects_small_ = size <= admission_control::small_response_bytes;
+    if (auto added = account_->add_response(size, is_query); !added)
+      response = caf::make_message(rejection<query_result>(added.error()));
+    return size;
+  }
+
+  template <class Answer>
+  static Answer rejection(const failure& why) {
+    Answer result;
+    result.code = why.code;
+    result.reason = why.message;
+    if constexpr (requires { result.retry_after; })
+      result.retry_after = why.retry_after;
+    return result;
+  }
+
+  /// Only closing the connection ends waiting requests and unsent responses, and leaves the outcome of writes unknown, as
+  /// it is. Feeds get an error first: after a reconnect, they would silently continue with other keys.
+  void review_credential() {
+    auto [now, problem] = rules_->access->identify(proof_);
+    auto before = std::exchange(granted_, now);
+    if (keeps_permissions(before, now) || std::exchange(is_revoked_, true))
+      return;
+    audit().refuse(access_port::client, before, problem.empty(), "open connection",
+                   "the connection is closed, because its credential has lost permissions or has other limits");
+    for (auto& [number, promise] : std::exchange(feed_reads_, {}))
+      promise.deliver(revoked_feed());
+    delayed_send(this, access_control::reload_interval, close_due{});
   }
 
   /// An error would end the sender of a one-way message, so that sender gets only a result.
   template <class Answer>
   void refuse(const failure& why) {
     if constexpr (requires(Answer x) { x.code, x.reason; }) {
-      Answer refusal;
-      refusal.code = why.code;
-      refusal.reason = why.message;
-      make_response_promise().deliver(std::move(refusal));
+      make_response_promise().deliver(rejection<Answer>(why));
     } else if (current_message_id().is_request()) {
       make_response_promise().deliver(error_of(why));
     }
@@ -287,62 +442,128 @@ private:
     return end;
   }
 
-  /// Sends a request to the node. `then` gets its answer or its error, and returns the answer for the client.
-  void pass(caf::message what, std::function<caf::message(cafx::message_content*, const caf::error&)> then) {
-    auto answered = [then = std::move(then), promise = make_response_promise()](cafx::message_content* answer,
-                                                                                const caf::error& why) mutable {
-      auto whole = then(answer, why);
+  template <class Answer>
+  static caf::message unchanged(cafx::message_content* answer, const caf::error&) {
+    caf::message whole;
+    if (answer != nullptr)
+      end_of<Answer>(*answer, whole);
+    return whole;
+  }
+
+  /// Sends the present request to the node. A read waits for its turn.
+  void pass(caf::message what, responder then, admitted_request next) {
+    next.what = std::move(what);
+    next.then = std::move(then);
+    next.promise = make_response_promise();
+    if (!next.needs_permit)
+      return forward(std::move(next), nullptr);
+    reads_.push_back(std::move(next));
+    start_reads();
+  }
+
+  void forward(admitted_request next, std::shared_ptr<admission_control::read_permit> permit) {
+    auto what = std::move(next.what);
+    auto answered = [this, open = std::move(next), permit](cafx::message_content* answer,
+                                                           const caf::error& why) mutable {
+      auto whole = open.then(answer, why);
+      open.held.reset();
+      if (permit)
+        permit->finish(charge(whole));
       if (answer != nullptr)
-        promise.deliver(std::move(whole));
+        open.promise.deliver(std::move(whole));
       else
-        promise.deliver(why);
+        open.promise.deliver(why);
+      --running_;
+      quit_if_done();
     };
+    ++running_;
     detail::send_request(*this, raft(), std::move(what), std::move(answered));
   }
 
-  void pass_audited(caf::message what, audited_request line, end_reader read_end) {
+  void pass_audited(caf::message what, audited_request line, end_reader read_end, admitted_request next) {
     auto number = ++last_audited_;
     audited_.emplace(number, std::move(line));
     delayed_send(this, audit_patience, audit_due{number});
-    pass(std::move(what), [=, this](cafx::message_content* answer, const caf::error& why) {
-      caf::message whole;
-      auto end = answer != nullptr ? read_end(*answer, whole) : failure_of(why);
-      if (auto open = audited_.extract(number))
-        audit().note(open.mapped().sender, open.mapped().text, audit_result(end));
-      quit_if_done();
-      return whole;
-    });
+    pass(
+      std::move(what),
+      [=, this](cafx::message_content* answer, const caf::error& why) {
+        caf::message whole;
+        auto end = answer != nullptr ? read_end(*answer, whole) : failure_of(why);
+        if (auto open = audited_.extract(number))
+          audit().note(open.mapped().sender, open.mapped().text, audit_result(end));
+        return whole;
+      },
+      std::move(next));
   }
 
   /// Only the leader knows the owner of a ticket.
-  void pass_decision(caf::message what, std::string_view request_name, caller from) {
-    pass(std::move(what), [=, this, from = std::move(from)](cafx::message_content* answer, const caf::error& why) {
-      caf::message whole;
-      auto end = answer != nullptr ? end_of<propose_result>(*answer, whole) : failure_of(why);
-      if (end.code == status::unauthorized)
-        audit().refuse(access_port::client, from, true, request_name, end.message);
-      return whole;
-    });
+  void pass_decision(caf::message what, std::string_view request_name, caller from, admitted_request next) {
+    pass(
+      std::move(what),
+      [=, this, from = std::move(from)](cafx::message_content* answer, const caf::error& why) {
+        caf::message whole;
+        auto end = answer != nullptr ? end_of<propose_result>(*answer, whole) : failure_of(why);
+        if (end.code == status::unauthorized)
+          audit().refuse(access_port::client, from, true, request_name, end.message);
+        return whole;
+      },
+      std::move(next));
   }
 
   void pass_read(read_applied what, caller from) {
+    if (is_revoked_)
+      return make_response_promise().deliver(revoked_feed());
     if (!std::exchange(has_followed_, true))
       audit().note(from, "follow the log", "running");
-    pass(caf::make_message(what), [this, from = std::move(from)](cafx::message_content* answer, const caf::error&) {
-      auto page = (answer != nullptr ? cafx::take<applied_page>(*answer) : std::nullopt).value_or(applied_page{});
-      if (!from.prefixes.empty())
-        key_limits{rules_->confine, from}.filter(page);
-      return caf::make_message(std::move(page));
-    });
+    auto partition = what.from.partition;
+    feeds_.add(partition);
+    if (!stream_)
+      stream_.emplace(rules_->resources, client_resource::streams, consumer_of(from, access_right::read));
+    if (auto taken = stream_->try_resize(feeds_.feeds()); !taken) {
+      feeds_.remove(partition);
+      return refuse<applied_page>(taken.error());
+    }
+    auto number = ++last_feed_read_;
+    feed_reads_.emplace(number, make_response_promise());
+    auto answered = [this, number, partition, from = std::move(from)](cafx::message_content* answer,
+                                                                      const caf::error& why) {
+      auto open = feed_reads_.extract(number);
+      feeds_.remove(partition);
+      stream_->resize(feeds_.feeds());
+      if (!open)
+        return;
+      if (answer == nullptr)
+        return open.mapped().deliver(why);
+      auto page = cafx::take<applied_page>(*answer).value_or(applied_page{});
+      request_check{rules_->confine, from}.filter(page);
+      if (auto added = account_->add_response(page.entries.size(), true); !added)
+        page = rejection<applied_page>(added.error());
+      open.mapped().deliver(std::move(page));
+    };
+    detail::send_request(*this, raft(), caf::make_message(what), std::move(answered));
   }
 
   void quit_if_done() {
-    if (!has_connection_ && audited_.empty())
+    if (!has_connection_ && audited_.empty() && (running_ == 0 || !lingers_))
       quit();
   }
 
   std::shared_ptr<const guard_rules> rules_;
   shown_proof proof_;
+  std::function<void()> close_; ///< Keeps the socket, so it is released with the connection.
+  caller granted_;              ///< Result of the last review.
+  std::shared_ptr<client_account> account_;
+  std::optional<admission_control::claim> place_, stream_;
+  std::list<admitted_request> reads_;
+  std::shared_ptr<admission_control::read_permit> permit_; ///< For the first of `reads_`.
+  bool has_read_timer_ = false;
+  bool expects_small_ = true;
+  bool lingers_ = false;
+  std::size_t running_ = 0; ///< Requests whose responses pass this actor.
+  feed_counter feeds_;
+  bool is_revoked_ = false;
+  std::map<std::uint64_t, caf::response_promise> feed_reads_;
+  std::uint64_t last_feed_read_ = 0;
   std::map<std::uint64_t, audited_request> audited_; ///< Requests without a result.
   std::uint64_t last_audited_ = 0;
   bool has_connection_ = true;
@@ -358,10 +579,11 @@ std::set<std::string, std::less<>> client_request_types() {
 }
 
 request_receiver spawn_client_guard(caf::actor_system& system, std::shared_ptr<const guard_rules> rules,
-                                    shown_proof proof) {
-  auto guard = system.spawn<client_guard, caf::hidden>(std::move(rules), std::move(proof));
+                                    shown_proof proof, std::function<void()> close) {
+  auto account = std::make_shared<client_account>(rules->resources);
+  auto guard = system.spawn<client_guard, caf::hidden>(std::move(rules), std::move(proof), std::move(close), account);
   system.registry().put(guard.id(), caf::actor_cast<caf::strong_actor_ptr>(guard)); // there the broker finds it
-  return {guard.id(), [guard] { caf::anon_send(guard, connection_ended{}); }};
+  return {guard.id(), [guard] { caf::anon_send(guard, connection_ended{}); }, account};
 }
 
 } // namespace kommander::net

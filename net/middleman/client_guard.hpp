@@ -18,13 +18,15 @@ struct guard_rules {
   std::shared_ptr<access_control> access;
   key_confinement confine;
   worker_audit audit_worker = {};
+  admission_ptr resources = std::make_shared<admission_control>();
 };
 
 /// Returns the requests that clients may send, by their names in CAF's wire format.
 std::set<std::string, std::less<>> client_request_types();
 
 /// Starts a guard. It ends with the node, or when its connection has ended and its audited requests have their results.
+/// It calls `close` when the credential loses a permission.
 request_receiver spawn_client_guard(caf::actor_system& system, std::shared_ptr<const guard_rules> rules,
-                                    shown_proof proof);
+                                    shown_proof proof, std::function<void()> close = {});
 
 } // namespace kommander::net

@@ -20,8 +20,6 @@ net::socket_limits limits_of(const client_port_limits& port_limits, caf::actor_i
   net::socket_limits limits;
   limits.peers = net::peer_role::client;
   limits.payload_bytes_max = port_limits.request_bytes_max;
-  limits.unsent_bytes_max = port_limits.unsent_bytes_max;
-  limits.connections_max = port_limits.connections_max;
   limits.handshake_timeout = port_limits.handshake_timeout;
   limits.takeover_timeout = std::chrono::hours{1}; // clients may be silent for a long time
   limits.destination = node;
@@ -115,14 +113,15 @@ failure_or<raft_actor> connect_to(caf::scoped_actor& self, const net::network_ac
   return is_interrupted ? connect_to(self, access, target, limits, time_left(end)) : answer;
 }
 
-/// Keeps the credentials in the node's status up to date while no request arrives. The actor ends with an exit message.
+/// Notices changed credentials while no request arrives. The actor ends with an exit message.
 caf::actor spawn_refresher(caf::actor_system& system, std::shared_ptr<net::access_control> access) {
   return system.spawn([access](caf::event_based_actor* self) -> caf::behavior {
     cafx::use_library_handlers(self);
-    self->send(self, caf::tick_atom_v);
+    if (access->has_file())
+      self->send(self, caf::tick_atom_v);
     return {[self, access](caf::tick_atom) {
       access->refresh();
-      self->delayed_send(self, std::chrono::seconds{2}, caf::tick_atom_v);
+      self->delayed_send(self, net::access_control::reload_interval, caf::tick_atom_v);
     }};
   });
 }
@@ -145,10 +144,12 @@ failure_or<endpoint> publish_client_port(caf::actor_system& system, const raft_a
     return access.error();
   auto rules = limits_of(limits, node.id());
   rules.channels = guarded->channels;
-  auto shared = std::make_shared<const net::guard_rules>(
-    net::guard_rules{caf::actor_cast<caf::weak_actor_ptr>(node), *access, security.confine, security.audit_worker});
-  rules.admit = [&system, shared](const net::channel_peer& peer, const std::string& address, const std::string& token) {
-    return net::spawn_client_guard(system, shared, {address, peer, net::proof_of_token(token)});
+  rules.resources = admission_of(&system, node.id());
+  auto shared = std::make_shared<const net::guard_rules>(net::guard_rules{
+    caf::actor_cast<caf::weak_actor_ptr>(node), *access, security.confine, security.audit_worker, rules.resources});
+  rules.admit = [&system, shared](const net::channel_peer& peer, const std::string& address, const std::string& token,
+                                  std::function<void()> close) {
+    return net::spawn_client_guard(system, shared, {address, peer, net::proof_of_token(token)}, std::move(close));
   };
   auto published = caf::actor_cast<caf::strong_actor_ptr>(node);
   auto port = net::open_port::open(system, *at, published, system.message_types(node), rules);

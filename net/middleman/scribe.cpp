@@ -1,6 +1,7 @@
 #include "net/middleman/scribe.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <poll.h>
@@ -24,17 +25,33 @@ constexpr std::size_t kept_buffer_bytes = std::size_t{256} << 10;
 /// Maximum bytes read at once.
 constexpr std::size_t wire_bytes_max = std::size_t{64} << 10;
 
+/// The same at a client port, where each of thousands of connections has such a buffer.
+constexpr std::size_t client_wire_bytes_max = wire_bytes_max / 4;
+
 /// Number of messages in the broker's mailbox above which the connections read slowly.
 constexpr std::size_t broker_backlog_max = 1000;
 
 /// Time that each received packet then costs. The broker writes an answer in less.
 constexpr std::chrono::microseconds packet_time{20};
 
-/// Reads only while its stream may.
+/// Silence within a request after which a client loses its connection, and the memory of that request.
+constexpr std::chrono::seconds incomplete_request_timeout{30};
+
+/// Reads only while its stream may, and counts what it writes.
 struct paced_tcp : caf::policy::tcp {
   caf::io::network::rw_state read_some(std::size_t& n, caf::io::network::native_socket socket, void* to,
                                        std::size_t most) const {
     return stream.may_read() ? tcp::read_some(n, socket, to, most) : caf::io::network::rw_state::indeterminate;
+  }
+
+  caf::io::network::rw_state write_some(std::size_t& n, caf::io::network::native_socket socket, const void* from,
+                                        std::size_t size) const {
+    auto result = tcp::write_some(n, socket, from, size);
+    if (result == caf::io::network::rw_state::success && n > 0) {
+      stream.unsent -= n;
+      stream.progress = std::chrono::steady_clock::now();
+    }
+    return result;
   }
 
   socket_stream& stream;
@@ -48,8 +65,8 @@ caf::io::connection_handle next_connection_handle() {
 }
 
 template <class Buffer>
-void free_if_large(Buffer& buffer) {
-  if (buffer.empty() && buffer.capacity() > kept_buffer_bytes)
+void free_if_large(Buffer& buffer, bool is_client = false) {
+  if (buffer.empty() && buffer.capacity() > (is_client ? client_wire_bytes_max : kept_buffer_bytes))
     Buffer{}.swap(buffer);
 }
 
@@ -74,6 +91,18 @@ void socket_stream::handle_event(caf::io::network::operation op) {
   note_establishment();
   paced_tcp policy{{}, *this};
   handle_event_impl(op, policy);
+  if (op == caf::io::network::operation::write && on_written) {
+    refill();
+    on_written();
+  }
+}
+
+/// CAF continues with this buffer when it has written the previous one.
+void socket_stream::refill() {
+  if (chunks_.empty() || !wr_buf().empty())
+    return;
+  cafx::append(wr_buf(), chunks_.front());
+  chunks_.pop_front();
 }
 
 void socket_stream::note_establishment() {
@@ -83,6 +112,7 @@ void socket_stream::note_establishment() {
 
 void socket_stream::abandon() {
   passivate();
+  chunks_.clear();
   backend().del(caf::io::network::operation::write, fd(), this);
 }
 
@@ -90,8 +120,19 @@ void socket_stream::send_now(const manager_ptr& manager, std::span<const char> w
   note_establishment();
   if (!wire.empty() && wr_buf().empty() && !state_.writing)
     wire = wire.subspan(send_some(fd(), wire));
+  if (std::exchange(unsent, unsent + wire.size()) == 0 && unsent > 0)
+    progress = std::chrono::steady_clock::now();
+  while (on_written && !wire.empty()) {
+    if (chunks_.empty() || chunks_.back().size() == wire_bytes_max)
+      chunks_.emplace_back();
+    auto part = std::min(wire.size(), wire_bytes_max - chunks_.back().size());
+    chunks_.back().append(wire.data(), part);
+    wire = wire.subspan(part);
+  }
   cafx::append(wr_buf(), wire);
+  refill();
   flush(manager);
+  refill();
   free_if_large(wr_buf());
 }
 
@@ -118,6 +159,8 @@ scribe::scribe(caf::io::network::default_multiplexer& loop, network_state_ptr st
     origin_{std::move(origin)} {
   ++state_->counters.open;
   stream_.may_read = [this] { return may_read(); };
+  if (limits_->resources)
+    stream_.on_written = [this] { account_output(0, false); };
   if (!limits_->token.empty())
     cafx::append(output_, token_packet(limits_->token));
   if (limits_->channels)
@@ -140,7 +183,7 @@ void scribe::configure_read(caf::io::receive_policy::config) {
     return;
   }
   state_->connections.add(this);
-  stream_.configure_read(caf::io::receive_policy::at_most(wire_bytes_max));
+  stream_.configure_read(caf::io::receive_policy::at_most(limits_->resources ? client_wire_bytes_max : wire_bytes_max));
   stream_.start(this);
   if (!channel_)
     return;
@@ -181,23 +224,64 @@ void scribe::flush() {
 
 /// The broker flushes after each message. While it has further ones, their packets share one system call, and one record of TLS.
 bool scribe::gathers_output() {
-  if (!peer() || detached() || output_.size() >= wire_bytes_max)
-    return false;
+  return peer() && !detached() && output_.size() < wire_bytes_max && !has_idle_broker();
+}
+
+bool scribe::has_idle_broker() {
   auto& mailbox = parent()->mailbox(); // this thread is its reader
-  return !mailbox.closed() && !mailbox.blocked() && !mailbox.empty();
+  return mailbox.closed() || mailbox.blocked() || mailbox.empty();
+}
+
+void scribe::account_output(std::size_t written, bool has_backlog) {
+  if (!receiver_.account || cut_)
+    return;
+  receiver_.account->note_output(written, stream_.unsent);
+  if (!has_backlog)
+    return;
+  auto why = receiver_.account->reason_to_evict(clock::now() - stream_.progress > admission_control::stall_timeout);
+  if (!why.empty())
+    evict(why);
+}
+
+bool scribe::account_input(std::size_t size) {
+  address_request();
+  auto noted = receiver_.account->note_input(size);
+  if (!noted)
+    evict(noted.error().message);
+  return noted.ok();
+}
+
+void scribe::evict(const std::string& why) {
+  thread_local log_limiter limiter;
+  if (limiter.admit() >= 0)
+    state_->log->warn("closed the connection of the client at {}: {}", origin_.address, why);
+  ++state_->counters.overflows;
+  receiver_.account->note_output(SIZE_MAX, 0); // at once, or the next connection would be closed for the same bytes
+  std::ignore = receiver_.account->note_input(0);
+  cut();
 }
 
 void scribe::flush_now() {
-  if (send_output() && stream_.wr_buf().size() > limits_->unsent_bytes_max) {
+  auto written = output_.size();
+  auto has_backlog = stream_.unsent > 0;
+  if (!send_output())
+    return;
+  account_output(written, has_backlog);
+  if (!receiver_.account
+      && (limits_->resources ? stream_.unsent > limits_->unproved_bytes_max
+                             : stream_.wr_buf().size() > limits_->unsent_bytes_max)) {
     ++state_->counters.overflows;
     cut();
   }
 }
 
 /// The event loop reads requests faster than the broker writes their answers, and heartbeats wait in the same mailbox. So a
-/// backlog slows each connection down by the packets that it sends. All clients share the rate that one node has.
+/// backlog slows each connection down by the packets that it sends. Active clients share the rate that one node has.
 bool scribe::may_read() {
-  auto sharing = limits_->peers == peer_role::node ? 1 : static_cast<std::int64_t>(state_->counters.open);
+  auto sharing =
+    limits_->peers == peer_role::node
+      ? 1
+      : std::max<std::int64_t>(static_cast<std::int64_t>(state_->counters.open - state_->counters.idle), 1);
   if (detached() || clock::now() - heard_ >= packet_time * read_headers_ * sharing)
     return true;
   auto& mailbox = parent()->mailbox(); // this thread is its reader
@@ -277,7 +361,8 @@ bool scribe::take_payload(cafx::execution_context* context, cafx::byte_buffer& p
 /// Behind the broker, the connection of a request is unknown. So each connection of a client has a receiver of its own.
 void scribe::address_request() {
   if (receiver_.id == 0)
-    receiver_ = limits_->admit(channel_ ? channel_->peer() : channel_peer{}, origin_.address, filter_.take_token());
+    receiver_ = limits_->admit(channel_ ? channel_->peer() : channel_peer{}, origin_.address, filter_.take_token(),
+                               [self = scribe_handle{this}] { self->cut(); });
   write_big_endian(cafx::chars(header_).subspan(24, 8), receiver_.id);
 }
 
@@ -349,6 +434,9 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
       packet_.reserve(whole);
     cafx::append(packet_, part);
     plain = plain.subspan(part.size());
+    if (limits_->admit && filter_.is_message() && packet_.size() > client_wire_bytes_max
+        && !account_input(packet_.size() < whole ? packet_.size() : 0))
+      return false;
     if (packet_.size() < whole)
       return true;
     auto packet = std::exchange(packet_, {});
@@ -357,7 +445,7 @@ bool scribe::take_plain(cafx::execution_context* context, std::span<const char> 
     if (!going_on)
       return false;
     packet.clear();
-    free_if_large(packet);
+    free_if_large(packet, limits_->resources != nullptr);
     packet_.swap(packet);
   }
   if (held_)
@@ -382,7 +470,7 @@ bool scribe::send_output() {
   auto encoded = channel_ ? channel_->send(packets, wire) : done{};
   pass_wire(channel_ ? wire : packets);
   output_.clear();
-  free_if_large(output_);
+  free_if_large(output_, limits_->resources != nullptr);
   return encoded.ok() || distrust(encoded.error().message);
 }
 
@@ -416,7 +504,7 @@ std::string scribe::explain(const caf::error& why) const {
   if (!stream_.was_established())
     return "no process accepts the connection";
   return "it has closed the connection in the handshake: check the port, the cluster id and the mode of "
-         "authentication. A port that has connections_max connections also does this";
+         "authentication. A port that is flooded with connections also does this";
 }
 
 /// Called when the broker closes the connection. CAF's own function waits until the peer has read all data, perhaps
@@ -433,6 +521,8 @@ void scribe::remove_from_loop() {
   state_->connections.remove(this);
   if (auto end = std::exchange(receiver_.end, {}))
     end();
+  if (auto account = std::exchange(receiver_.account, {}))
+    account->note_output(SIZE_MAX, 0);
   stream_.abandon();
   loop_.post([self = scribe_handle{this}] { finish_removal(self->stream_); });
 }
@@ -462,12 +552,15 @@ void scribe::close_now() {
 }
 
 void scribe::check_time() {
+  if (receiver_.account && !detached()) // CAF drops the response to an actor that has ended, so it is never written
+    account_output(has_idle_broker() ? SIZE_MAX : 0, stream_.unsent > 0);
   auto now = clock::now();
   auto none = std::chrono::milliseconds{0};
   if (!peer() && now - born_ > limits_->handshake_timeout) {
     ++state_->counters.handshake_timeouts;
     cut();
-  } else if (limits_->idle_timeout > none && now - heard_ > limits_->idle_timeout) {
+  } else if ((limits_->idle_timeout > none && now - heard_ > limits_->idle_timeout)
+             || (limits_->admit && expects_payload_ && now - heard_ > incomplete_request_timeout)) {
     ++state_->counters.idle_timeouts;
     cut();
   }

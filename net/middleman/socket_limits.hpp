@@ -11,6 +11,7 @@
 
 #include <caf/fwd.hpp>
 
+#include "net/middleman/client_account.hpp"
 #include "net/security/channel.hpp"
 
 namespace kommander::net {
@@ -23,6 +24,7 @@ enum class peer_role : std::uint8_t { node, client, server };
 struct request_receiver {
   std::uint64_t id = 0;      ///< Its id in CAF's registry. 0: there is none.
   std::function<void()> end; ///< Called after the last request.
+  std::shared_ptr<client_account> account = {};
 };
 
 /// Limits for the connections of one port, or for a dialed connection. Constant once a socket uses them.
@@ -40,8 +42,12 @@ struct socket_limits {
   std::set<std::string, std::less<>> content_types;     ///< Accepted message types.
   bool demands_proof = false; ///< True if the channel must have authenticated the sender of each frame.
 
+  admission_ptr resources; ///< Client port: takes the place of `connections_max` and `unsent_bytes_max`.
   /// Client port: starts the receiver of a connection at its first request. `token`: empty if the client has shown none.
-  std::function<request_receiver(const channel_peer& peer, const std::string& address, const std::string& token)> admit;
+  /// `close` cuts the connection, from any thread.
+  std::function<request_receiver(const channel_peer& peer, const std::string& address, const std::string& token,
+                                 std::function<void()> close)>
+    admit;
   std::string token;   ///< Client: token that precedes its handshake. Empty: none.
   std::string purpose; ///< Client: port and credential. Only connections with the same text replace each other.
 
@@ -70,6 +76,7 @@ struct socket_counters {
   std::atomic<std::uint64_t> idle_timeouts{0};
   std::atomic<std::uint64_t> overflows{0}; ///< Connections closed because the peer did not read.
   std::atomic<std::uint64_t> open{0};      ///< Present number of connections.
+  std::atomic<std::uint64_t> idle{0};      ///< Accepted ones that had been silent for a second at the last sweep.
   std::atomic<std::uint64_t> proved{0};    ///< Connections with an authenticated peer.
   std::atomic<std::uint64_t> unproved{0}; ///< Connections closed because of a failed authentication or an altered byte.
   std::atomic<std::uint64_t> throttled{0}; ///< Connections closed at once, because their address has begun too many.

@@ -53,11 +53,13 @@ std::string add_proof_or_limit(std::string_view word, credential& to) {
     return "the prefix \"" + escaped(value) + "\" must end with '/', because the keys of one folder change together";
   if (key == "prefix")
     to.prefixes.emplace_back(value);
+  else if (key == "actor")
+    to.actors.emplace_back(value);
   else if (word == "certificate")
     to.takes_certificate = true;
   else
     return "the word that begins with \"" + escaped(key.substr(0, 6))
-           + "\" is unknown: use certificate, certificate-sha256=HEX, token-sha256=HEX or prefix=FOLDER/";
+           + "\" is unknown: use certificate, certificate-sha256=HEX, token-sha256=HEX, prefix=FOLDER/ or actor=TYPE";
   return {};
 }
 
@@ -69,9 +71,11 @@ std::string broken_rule_of(const credential& x) {
     return "* stands for the callers that are not listed: give it no token and no certificate";
   if (x.name != unlisted_name && !has_proof)
     return "the credential has no proof: add certificate, certificate-sha256=HEX or token-sha256=HEX";
-  if (!x.prefixes.empty() && x.right != access_right::read && x.right != access_right::write)
-    return "a prefix limits only the rights read and write, but the right is " + std::string{to_string(x.right)};
-  return {};
+  if ((!x.prefixes.empty() || !x.actors.empty()) && x.right != access_right::read && x.right != access_right::write)
+    return std::string{x.prefixes.empty() ? "an actor pattern" : "a prefix"}
+           + " limits only the rights read and write, but the right is " + std::string{to_string(x.right)};
+  auto valid = check_actor_patterns(x.actors);
+  return valid ? std::string{} : valid.error().message;
 }
 
 std::string read_credential(const std::vector<std::string>& words, credential& to) {
@@ -108,6 +112,9 @@ std::string credentials_digest_of(const std::map<std::string, credential, std::l
         text += ' ' + word;
       text += '\n';
     }
+    // Without patterns, the digest is that of release 0.9.0, whose nodes compare it during an upgrade.
+    for (const auto& pattern : std::set<std::string>{x.actors.begin(), x.actors.end()})
+      text += " actor=" + pattern + '\n';
   }
   return token_hash(text).substr(0, 16);
 }
@@ -240,6 +247,8 @@ failure_or<done> access_control::read_file() {
     }
     next->digest = credentials_digest_of(next->by_name);
     listed_ = std::move(next);
+    for (const auto& [id, changed] : listeners_)
+      changed();
   }
   audit_->set_credentials_digest(file_, listed_->digest, listed_->by_name.size());
   return done{};
@@ -255,11 +264,19 @@ std::shared_ptr<const access_control::listing> access_control::present(clock::ti
   return listed_;
 }
 
+void access_control::on_change(std::uint64_t id, std::function<void()> changed) {
+  std::scoped_lock guard{mutex_};
+  if (changed)
+    listeners_[id] = std::move(changed);
+  else
+    listeners_.erase(id);
+}
+
 identified access_control::identify(const shown_proof& proof, clock::time_point now) {
   if (file_.empty() && mode_ == auth_mode::disabled)
     return {{"*anonymous", proof.address, access_right::administer}, {}};
   auto listed = present(now);
-  auto as = [&](const credential& x) { return identified{{x.name, proof.address, x.right, x.prefixes}, {}}; };
+  auto as = [&](const credential& x) { return identified{{x.name, proof.address, x.right, x.prefixes, x.actors}, {}}; };
   if (!proof.token.empty()) {
     if (!listed)
       return stranger_at(proof.address, "the node knows no tokens, because it has no file of credentials");
@@ -283,20 +300,30 @@ identified access_control::identify(const shown_proof& proof, clock::time_point 
   return unlisted;
 }
 
-std::string missing_right(const caller& sender, access_right needed, bool checks_keys) {
+std::string missing_right(const caller& sender, access_right needed, bool checks_keys, bool checks_actors) {
   auto is_unlisted = sender.name.starts_with(unlisted_name);
   auto lacks_right = sender.right < needed;
-  if (!lacks_right && (sender.prefixes.empty() || checks_keys || needed < access_right::read))
+  auto is_checked = (checks_keys && !sender.prefixes.empty()) || (checks_actors && !sender.actors.empty());
+  if (!lacks_right && (!sender.is_limited() || is_checked || needed < access_right::read))
     return {};
   auto subject = is_unlisted
                    ? "the caller (" + sender.name.substr(1) + ") is not in the node's file of credentials, and"
                    : "the credential " + sender.name;
+  if (!lacks_right && checks_actors)
+    return subject + " is limited to key prefixes, but this request is for durable actors: give it actor=TYPE";
+  if (!lacks_right && sender.prefixes.empty())
+    return subject + " is limited to durable actors, but this request can reach other data: use another credential";
   if (!lacks_right)
     return subject
            + " is limited to prefixes of keys, but this request can reach any key: use a credential without prefixes";
   return subject + " has the right " + std::string{to_string(sender.right)} + ", but this request needs "
          + std::string{to_string(needed)} + ": use another credential, or "
          + (is_unlisted ? "add this one to the file" : "raise its right in the file of credentials");
+}
+
+bool keeps_permissions(const caller& before, const caller& now) {
+  return before.right == access_right::none
+         || (now.right >= before.right && now.prefixes == before.prefixes && now.actors == before.actors);
 }
 
 std::uint64_t owner_number(const caller& sender) {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -22,6 +24,7 @@ struct credential {
   bool takes_certificate = false;             ///< True if each certificate of a client with this common name proves it.
   std::vector<std::string> certificates = {}; ///< SHA-256 of each certificate that proves it, in lower-case hex.
   std::vector<std::string> prefixes = {};
+  std::vector<std::string> actors = {}; ///< See `caller::actors`.
 };
 
 /// An error names the line, the rule and the remedy.
@@ -51,8 +54,9 @@ class access_control {
 public:
   using clock = std::chrono::steady_clock;
 
-  /// Time after which a changed file counts, also for open connections.
-  static constexpr std::chrono::seconds reload_interval{1};
+  /// Time between two reads of the file. The ports need up to three intervals to end what a revoked credential holds
+  /// open, and have promised one second.
+  static constexpr std::chrono::milliseconds reload_interval{200};
 
   /// An error names the file and the line.
   static failure_or<std::shared_ptr<access_control>> open(const security_config& config,
@@ -65,6 +69,14 @@ public:
   void refresh() {
     present(clock::now());
   }
+
+  [[nodiscard]] bool has_file() const noexcept {
+    return !file_.empty();
+  }
+
+  /// Sets the listener with this id, or removes it if `changed` is empty. It runs after each change of the credentials, on any
+  /// thread, and must not call this object.
+  void on_change(std::uint64_t id, std::function<void()> changed);
 
   [[nodiscard]] audit_trail& audit() const noexcept {
     return *audit_;
@@ -83,11 +95,15 @@ private:
   std::mutex mutex_;
   std::shared_ptr<const listing> listed_; ///< Null without a file.
   clock::time_point next_look_{};
+  std::map<std::uint64_t, std::function<void()>> listeners_;
 };
 
 /// Returns why `sender` must not send a request that needs `needed`, with the remedy. Empty: it may. `checks_keys`: true if
-/// the request is held to the caller's prefixes later.
-std::string missing_right(const caller& sender, access_right needed, bool checks_keys);
+/// the request is held to the caller's prefixes later. `checks_actors`: the same for its actors.
+std::string missing_right(const caller& sender, access_right needed, bool checks_keys, bool checks_actors = false);
+
+/// True if what a caller has opened as `before` may stay open. Wider limits end it too: a watch would lack earlier events.
+bool keeps_permissions(const caller& before, const caller& now);
 
 /// Returns the number that binds sessions and tickets to a credential. Never 0.
 std::uint64_t owner_number(const caller& sender);

@@ -155,8 +155,8 @@ struct http_offer {
   std::string type = {};    ///< Lasting name of the actor's type.
   std::string message = {}; ///< Lasting name of the message.
   bool is_read = false;
-  shape_source message_shape = nullptr;
-  shape_source answer_shape = nullptr; ///< Null: the handler returns nothing.
+  shape_source message_shape = nullptr; ///< Null: only the client port offers the message.
+  shape_source answer_shape = nullptr;  ///< Null: the handler returns nothing.
   failure_or<std::string> (*answer_json)(const bytes&) = nullptr;
 };
 

@@ -1,6 +1,6 @@
 // The browser for durable actors: their types, names and states, and their dead letters and other problems.
 import {actionButton, folded, riskOfWrite} from './actions.js';
-import {ask, may, post, reload, watch} from './api.js';
+import {actorPatterns, ask, may, mayRead, post, reload, watch} from './api.js';
 import {h, linkTo, queryOf} from './dom.js';
 import * as format from './format.js';
 import {badge, button, card, choice, continued, empty, facts, heading, loaded, table} from './parts.js';
@@ -15,6 +15,10 @@ const nextOf = ({next}) => continued(next && next.slice(next.indexOf('?') + 1));
 const textOf = value => (typeof value === 'string' ? value : `base64 ${value.base64}`);
 const actorLink = ({type, name}, text) =>
   typeof name === 'string' ? h('a', {href: linkTo(['actors', type, name])}, text) : text;
+const typeLink = type =>
+  mayRead(actorPatterns().filter(x => x.split('/')[0] === type))
+    ? h('a', {href: linkTo(['actors', type])}, type)
+    : type;
 const idLink = actor => actorLink(actor, `${actor.type} ${textOf(actor.name)}`);
 
 export function actorsView([type, name], query) {
@@ -37,7 +41,7 @@ export function actorsView([type, name], query) {
           : table(
               'stacked',
               [
-                {title: 'Type', class: 'name', cell: x => h('a', {href: linkTo(['actors', x.type])}, x.type)},
+                {title: 'Type', class: 'name', cell: x => typeLink(x.type)},
                 ...['actors', 'outbox', 'timers', 'effects'].map(x => count(x, false)),
                 ...['dead_letters', 'failing_effects', 'waiting_messages', 'waiting_timers'].map(x => count(x, true)),
               ],

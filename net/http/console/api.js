@@ -11,6 +11,10 @@ export const state = {
 const rights = ['monitor', 'read', 'write', 'administer'];
 export const may = right => rights.indexOf(state.me?.right) >= rights.indexOf(right);
 export const prefixes = () => state.me?.prefixes ?? [];
+export const actorPatterns = () => state.me?.actors ?? [];
+export const limits = () => [...prefixes(), ...actorPatterns()];
+// A limited credential reads only the kind of data that its limits name.
+export const mayRead = ownLimits => may('read') && (limits().length === 0 || ownLimits.length > 0);
 
 export const token = {
   get: () => sessionStorage.getItem('token'),

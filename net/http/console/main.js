@@ -1,7 +1,7 @@
 // The frame of the console: sign-in, navigation, and the contact with the node.
 import {dismissActions} from './actions.js';
 import {actorsView} from './actors.js';
-import {ask, dropUnwatched, may, prefixes, state, token} from './api.js';
+import {actorPatterns, ask, dropUnwatched, limits, mayRead, prefixes, state, token} from './api.js';
 import {address, h, render} from './dom.js';
 import {eventsView} from './events.js';
 import * as format from './format.js';
@@ -16,12 +16,12 @@ const views = [
   {path: 'nodes', title: 'Nodes', draw: nodesView},
   {path: 'partitions', title: 'Partitions', draw: partitionsView},
   {path: 'events', title: 'Events', draw: eventsView},
-  {path: 'keys', title: 'Keys', draw: keysView, isOffered: () => state.routes.has('/v1/kv') && may('read')},
+  {path: 'keys', title: 'Keys', draw: keysView, isOffered: () => state.routes.has('/v1/kv') && mayRead(prefixes())},
   {
     path: 'actors',
     title: 'Actors',
     draw: actorsView,
-    isOffered: () => state.routes.has('/v1/actors') && may('read') && prefixes().length === 0,
+    isOffered: () => state.routes.has('/v1/actors') && mayRead(actorPatterns()),
   },
 ];
 
@@ -139,11 +139,11 @@ function topBar(offered, view, health) {
         {id: 'caller'},
         h(
           'span',
-          {title: prefixes().join(' ') || null},
+          {title: limits().join(' ') || null},
           h('strong', me.name.replace(/^\*/, '')),
           ' · ',
           me.right,
-          prefixes().length > 0 && ' in ' + prefixes().join(', '),
+          limits().length > 0 && ' in ' + limits().join(', '),
         ),
         button(token.get() ? 'Sign out' : me.name.startsWith('*') ? 'Sign in' : 'Use a token', change, {
           class: 'quiet',

@@ -179,6 +179,7 @@ CAF_TEST(a refused command changes no file) {
   tool({"credential", "add", folder, "../x", "--right=read", password}, 2);
   tool({"credential", "add", folder, "x", "--right=read", "--prefix=a/ certificate/", password}, 2);
   tool({"credential", "add", folder, "x", "--right=monitor", "--prefix=a/", password}, 2);
+  tool({"credential", "add", folder, "x", "--right=read", "--actor=a certificate", password}, 2);
   CAF_CHECK(contains(tool({"credential", "remove", folder, "admin", "--yes"}, 1), "last credential that administers"));
   CAF_CHECK_EQUAL(contents(), before);
   tool({"init", folder, password, "--renew"});
@@ -191,12 +192,13 @@ CAF_TEST(credentials are added and rotated and revoked while the servers run) {
   CAF_CHECK_EQUAL(ask("/v1/settings", file("clients/prometheus/token")), 403);
   CAF_CHECK_EQUAL(ask("/v1/settings", file("clients/admin/token")), 200);
   std::ofstream{folder + "/credentials", std::ios::app} << "ann read certificate # by hand\n";
-  tool({"credential", "add", folder, "shop", "--right=write", "--prefix=shop/"});
+  tool({"credential", "add", folder, "shop", "--right=write", "--prefix=shop/", "--actor=cart/eu-*"});
   CAF_CHECK(contains(file("nodes/n2/credentials"), "certificate # by hand\n"));
   CAF_CHECK(sees("clients/shop", {"put", "shop/1", "one", "--json"}, "revision"));
   CAF_CHECK(sees("clients/shop", {"get", "users/ann"}, "shop/"));
   auto listing = tool({"credential", "list", folder, "--json"});
   CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].prefixes[0]"), "shop/");
+  CAF_CHECK_EQUAL(json_at(listing, "$.credentials[6].actors[0]"), "cart/eu-*");
   auto old = file("clients/prometheus/token");
   tool({"credential", "add", folder, "prometheus", "--renew"});
   CAF_CHECK(eventually([&] { return ask("/metrics", file("clients/prometheus/token")) == 200; }));

@@ -23,10 +23,12 @@ using kommander::failure_or;
 using kommander::status;
 using kommander::test::token_of;
 
-std::string credentials(const std::string& right_of_shop = "write") {
+std::string credentials(const std::string& right_of_shop = "write", const std::string& limits_of_writer = {}) {
   using kommander::test::credential_line;
   return credential_line("admin", "administer", token_of("admin"))
          + credential_line("monitor", "monitor", token_of("monitor"))
+         + credential_line("writer", "write", token_of("writer"), limits_of_writer)
+         + credential_line("teller", "write", token_of("teller"), "actor=account")
          + credential_line("reader", "read", token_of("reader"), "prefix=shop/")
          + credential_line("shop", right_of_shop, token_of("shop"),
                            right_of_shop == "write" ? "prefix=shop/ prefix=carts/" : "");
@@ -230,6 +232,47 @@ CAF_TEST(a client of the store uses its own keys and gets each refusal at once) 
     }
     kommander::test::write_credentials(x.file, credentials("monitor"));
     CAF_CHECK(all.through("unauthorized").ends_with("unauthorized"));
+    x.check_foreign_keys();
+  });
+}
+
+CAF_TEST(a writer without prefixes gets only the requests of the store and a narrowing ends its watch) {
+  with_shop([](shop_stage& x) {
+    using namespace kommander;
+    auto node = connect(x.system, x.servers.client_address(x.follower), patience, x.security_of("writer")).value();
+    auto put = encode(wire::command{kv::transaction{}.put("users/ann", "x")});
+    auto needs_admin = [&](auto request) { return is_unauthorized(call(node, std::move(request)), "administer"); };
+    CAF_CHECK(needs_admin(propose{.type = wire::entry_type, .payloads = put, .auto_commit = false, .key = "users/"}));
+    CAF_CHECK(needs_admin(propose_batch{.entries = {{wire::entry_type, put, false, {}, "users/"}}}));
+    CAF_CHECK(needs_admin(propose{system_partition, wire::entry_type, put}));
+    CAF_CHECK(needs_admin(propose{.type = "other", .payloads = put, .key = "users/"}));
+    CAF_CHECK(needs_admin(
+      propose{.type = wire::entry_type, .payloads = encode(wire::command{wire::forget_requests{}}), .key = "users/"}));
+    CAF_CHECK(needs_admin(query{.payload = bytes{"\xff"}, .key = "users/"}));
+    CAF_CHECK(call_unchecked(node, close_session(partition_id{1}, client_id{7}, 1)).value().code
+              != status::unauthorized);
+    auto code = status::success;
+    kommander::detail::send_and_wait(
+      caf::actor_cast<caf::strong_actor_ptr>(node),
+      caf::make_message(read_applied{{cursor_stage::starting, system_partition, log_index{1}}}), patience, {},
+      [&](cafx::message_content& page) { code = cafx::take<applied_page>(page).value().code; });
+    CAF_CHECK(code == status::unauthorized);
+    CAF_CHECK(is_unauthorized(x.store_of("teller").revoke(x.foreign_lease), "durable actors"));
+
+    auto writer = x.store_of("writer");
+    noted_watch all{writer, {}};
+    CAF_REQUIRE(all.through("ready") == "ready ");
+    auto lease = writer.commit(kv::transaction{.ttl = std::chrono::hours{1}}.put("lock", "x")).value().lease;
+    CAF_CHECK(writer.renew(lease).ok() && writer.inspect(lease).ok() && writer.revoke(lease).ok());
+    CAF_CHECK(keys_in(writer.list({}).value().items) == "shop users/ann ");
+    CAF_CHECK(all.through("-lock") == "ready lock -lock ");
+    auto changes = 0;
+    CAF_CHECK(eventually([&] { // a watch that stalls between two reads misses one change
+      kommander::test::write_credentials(
+        x.file, credentials("write", "prefix=carts/ prefix=" + std::to_string(++changes) + "/"));
+      return all.through("").ends_with("unauthorized");
+    }));
+    CAF_CHECK(writer.put("carts/1", "x").ok());
     x.check_foreign_keys();
   });
 }

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "actors/durable/questions.hpp"
 #include "examples/kv/kv.hpp"
 #include "kommander/durable.hpp"
 #include "tests/unit/net/http/callers.hpp"
@@ -17,15 +18,29 @@ struct add {
 };
 KOMMANDER_FIELDS(add, amount)
 
+struct total {};
+KOMMANDER_FIELDS(total)
+
+struct reset {};
+KOMMANDER_FIELDS(reset)
+
 struct tally {
   std::int64_t sum = 0;
 
   std::int64_t on(const add& order) {
     return sum += order.amount;
   }
+
+  std::int64_t on(const total&) const {
+    return sum;
+  }
+
+  void on(const reset&) {
+    sum = 0;
+  }
 };
 KOMMANDER_FIELDS(tally, sum)
-KOMMANDER_DURABLE(tally, add)
+KOMMANDER_DURABLE(tally, add, total, reset)
 
 } // namespace tallies
 
@@ -123,7 +138,8 @@ const route_rows durable_rows{
   {"GET /v1/actors/{type}/{name}", reads},
   {"GET /v1/actor-problems", reads},
   {"POST /v1/actors/tally/{name}/add", writes},
-  {"POST /v1/actors/{type}/{name}/{message}", writes},
+  {"POST /v1/actors/{type}/{name}/{message}", reads},
+  {"POST /v1/actors/tally/{name}/total", reads},
   {"POST /v1/actor-problems/{id}/retry", writes, trait::audited},
   {"DELETE /v1/actor-problems/{id}", writes, trait::audited},
 };
@@ -133,6 +149,7 @@ struct caller_row {
   web_caller shows;
   std::optional<access_right> right; ///< Unset: the node does not know the caller.
   std::string prefix = {};
+  std::string actor = {};
 
   /// Returns the status of the refusal. 0: the request is allowed.
   [[nodiscard]] int refusal_at(const route_row& row) const {
@@ -140,6 +157,8 @@ struct caller_row {
       return 0;
     if (!right)
       return 401;
+    if (!actor.empty() && row.right != monitors && row.route.find("/v1/actor") == std::string::npos)
+      return 403;
     if (row.is == trait::leased && *right >= row.right)
       return prefix == "carts/" ? 404 : 0;
     auto fits_keys = prefix.empty() || row.right == monitors || (row.is == trait::keyed && prefix == "shop/");
@@ -167,6 +186,7 @@ struct rights_fixture {
     {"shop-reader", {test::token_of("shop-reader")}, reads, "shop/"},
     {"carts", {test::token_of("carts")}, writes, "carts/"},
     {"shop", {test::token_of("shop")}, writes, "shop/"},
+    {"teller", {test::token_of("teller")}, writes, "", "tally/a*"},
     {"writer", {test::token_of("writer")}, writes},
     {"admin", {{}, &admin}, administers},
   };
@@ -185,7 +205,8 @@ struct rights_fixture {
     for (const auto& x : callers)
       if (x.right && !x.shows.secret.empty())
         lines += test::credential_line(x.name, std::string{to_string(*x.right)}, x.shows.secret,
-                                       x.prefix.empty() ? "" : "prefix=" + x.prefix);
+                                       (x.prefix.empty() ? "" : "prefix=" + x.prefix)
+                                         + (x.actor.empty() ? "" : " actor=" + x.actor));
     settings.node_id = 7;
     settings.http_port = free_port();
     settings.data_dir = folder / "data";
@@ -249,8 +270,14 @@ struct rights_fixture {
       CAF_ERROR(place << "the number of audit lines is " << count_lines());
   }
 
+  /// `rows`: the routes of a service. Empty: the node has a plain log.
   void try_all(route_rows rows) {
-    rows.insert(rows.end(), library_rows.begin(), library_rows.end());
+    auto is_service = !rows.empty();
+    for (const auto& row : library_rows)
+      if (is_service && (row.right == reads || row.right == writes))
+        rows.push_back({row.route, administers, trait::audited, row.query});
+      else
+        rows.push_back(row);
     compare_with_document(rows);
     for (const auto& row : rows)
       for (const auto& sender : callers)
@@ -262,13 +289,24 @@ struct rights_fixture {
 
 CAF_TEST_FIXTURE_SCOPE(rights_tests, rights_fixture)
 
+CAF_TEST(a plain log keeps its routes for readers and writers) {
+  auto rows = open_store(system, {.folder = folder / "store"}, kv::rules()).value();
+  node = spawn_raft(system, settings, {.wal = memory_wal(), .transport = middleman_transport()}, machine_handle(rows))
+           .value();
+  CAF_REQUIRE(call(node, wait_for_leader{partition_id{1}}));
+  try_all({});
+}
+
 CAF_TEST(each caller gets exactly its routes of the library and of the store) {
   std::promise<std::weak_ptr<const kv::store>> started;
   auto rows = open_store(system, {.folder = folder / "store"}, kv::rules());
   CAF_REQUIRE(rows);
   auto routes = kv::http_routes([keys = started.get_future().share()] { return keys.get().lock(); });
   node = spawn_raft(system, settings,
-                    {.wal = memory_wal(), .transport = middleman_transport(), .http_routes = std::move(routes)},
+                    {.wal = memory_wal(),
+                     .transport = middleman_transport(),
+                     .http_routes = std::move(routes),
+                     .confine = kv::confinement()},
                     machine_handle(*rows))
            .value();
   client_config to_node;
@@ -284,13 +322,29 @@ CAF_TEST(each caller gets exactly its routes of the library and of the store) {
 
 CAF_TEST(each caller gets exactly its routes of the library and of durable actors) {
   durable_options options;
-  options.offer_http<tallies::tally, tallies::add>();
+  options.offer_http<tallies::tally, tallies::add, tallies::total>().offer<tallies::tally, tallies::reset>();
   auto started = spawn_durable<tallies::tally>(system, settings, options);
   if (!started)
     CAF_FAIL(started.error().message);
   node = started->node();
   CAF_REQUIRE(test::eventually([&] { return as_admin("GET /v1/actors").status == 200; }));
   try_all(durable_rows);
+
+  auto as = [&](const std::string& name, const std::string& line) {
+    return ask_as({test::token_of(name)}, settings.http_port, line, line.starts_with("GET") ? "" : "{}");
+  };
+  for (std::string name : {"ann", "bob"}) {
+    auto path = " /v1/actors/tally/" + name;
+    CAF_CHECK_EQUAL(as_admin("POST" + path + "/add", R"({"amount": 5})").status, 200);
+    CAF_CHECK_EQUAL(as("writer", "POST" + path + "/reset").status, 404);
+    CAF_CHECK(as("reader", "POST" + path + "/total").content.at("answer") == 5);
+    for (const auto& line : {"GET" + path, "POST" + path + "/add", "POST" + path + "/total"})
+      CAF_CHECK_EQUAL(as("teller", line).status, name == "ann" ? 200 : 403);
+  }
+  CAF_CHECK_EQUAL(as("teller", "GET /v1/actors/tally").content.at("names").dump(), R"(["ann"])");
+  CAF_CHECK_EQUAL(as("teller", "GET /v1/actor-problems?type=other").status, 403);
+  auto foreign = durable::problem_id_of(durable::name_of(durable::row_kind::dead_letter, {"tally", "bob"}), 1);
+  CAF_CHECK_EQUAL(as("teller", "DELETE /v1/actor-problems/" + foreign).status, 403);
 }
 
 CAF_TEST_FIXTURE_SCOPE_END()

@@ -234,7 +234,7 @@ CAF_TEST(each route needs its right and a credential with prefixes gets only the
     CAF_CHECK_EQUAL(request(2, "POST", "/v1/actors/account/ann/deposit", R"({"cents":1})", as(name)).status,
                     name == "write" ? 200 : 403);
     CAF_CHECK_EQUAL(request(2, "POST", "/v1/actors/account/ann/steal", "{}", as(name)).status,
-                    name == "write" ? 404 : 403);
+                    name == "read" || name == "write" ? 404 : 403);
   }
   CAF_CHECK(request(2, "GET", "/v1/actors/account/ann").content["state"]["balance"] == 2);
 }

@@ -43,4 +43,4 @@ kommander_compile_as(durable_seeded cold)
 kommander_compile_together(durable_seeded MOST 20)
 kommander_tests(durable_bugs SOURCES bugs_test.cpp LINK durable_seeded durable_bank kommander)
 # Its block of type ids needs the global namespace.
-kommander_tests(durable_handles SOURCES handles_test.cpp LINK kommander SINGLE_FILES REAL_TIME)
+kommander_tests(durable_handles SOURCES handles_test.cpp permissions_test.cpp LINK kommander SINGLE_FILES REAL_TIME)

@@ -200,6 +200,22 @@ CAF_TEST(each final failure after an unknown attempt is unknown) {
   CAF_CHECK(at.end_of("a") == status::unauthorized && !at.core.next_due());
 }
 
+CAF_TEST(a forbidden message does not fail the others of its batch) {
+  desk at;
+  for (const auto* text : {"a", "X", "b"})
+    at.add(text);
+  at.fail(at.next(), status::unauthorized);
+  at.add("c");
+  at.add("d");
+  for (std::string expected : {"a", "X", "b", "cd"}) {
+    auto attempt = at.next();
+    CAF_CHECK_EQUAL(texts_in(attempt), expected);
+    expected == "X" ? at.fail(attempt, status::unauthorized) : at.handle(attempt);
+  }
+  CAF_CHECK(at.end_of("a") == status::success && at.end_of("X") == status::unauthorized
+            && at.end_of("b") == status::success);
+}
+
 CAF_TEST(a request that was always refused ends with the cause and leaves the batch) {
   desk at;
   at.add("a");

@@ -392,7 +392,7 @@ CAF_TEST(a client process uses the protected port) {
   config.security.mode = auth_mode::shared_secret;
   config.security.shared_secret = std::string(32, 'n');
   config.security.client_secret = std::string(32, 'c');
-  auto bank = start();
+  auto bank = start(durable_options{}.offer<account, deposit>());
   test::middleman_config other_settings;
   caf::actor_system other{other_settings};
   auto connect_with = [&](char letter, std::chrono::milliseconds timeout) {
@@ -421,7 +421,7 @@ CAF_TEST(a handle without the right learns the reason without waiting for its ti
                + test::credential_line("shop", "write", token_of("shop"), "prefix=ann/");
   config.client_port = test::next_port();
   config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
-  auto bank = start();
+  auto bank = start(durable_options{}.offer<account, deposit, own_name>());
   CAF_CHECK(call(bank.actor<account>("ann"), deposit{5}).value() == 5);
   test::middleman_config other_settings;
   caf::actor_system other{other_settings};
@@ -432,7 +432,7 @@ CAF_TEST(a handle without the right learns the reason without waiting for its ti
   };
   auto reader = connect_as("reader"), shop = connect_as("shop");
   CAF_CHECK(fails_with(call(reader.actor<account>("ann"), deposit{1}), status::unauthorized, "write"));
-  CAF_CHECK(fails_with(call(reader.actor<account>("ann"), own_name{}), status::unauthorized, "write"));
+  CAF_CHECK(call(reader.actor<account>("ann"), own_name{}).ok());
   CAF_CHECK(call(reader.inspector(), show_actor{{"account", "ann"}}).ok());
   CAF_CHECK(fails_with(call(shop.actor<account>("ann/1"), deposit{1}), status::unauthorized, "shop"));
   CAF_CHECK(fails_with(call(shop.inspector(), show_actor{{"account", "ann"}}), status::unauthorized, "shop"));

@@ -575,12 +575,20 @@ CAF_TEST(a short token opens nothing although the file lists it) {
   CAF_CHECK(refused.error().message.starts_with("the token has fewer than 16 characters"));
 }
 
-CAF_TEST(a revoked token loses its right on an open connection) {
-  auto remote = as("write");
-  CAF_CHECK(call(remote, get_metrics{}));
-  write_text(file, line("read", "read"));
-  CAF_CHECK(eventually([&] { return refuses(remote, caf::make_message(get_metrics{})); }));
-  CAF_CHECK(call(as("read"), get_metrics{}));
+CAF_TEST(a revoked or narrowed credential loses its idle connections and the others keep theirs) {
+  auto revoked = as("write"), narrowed = as("shop"), demoted = as("administer"), kept = as("read");
+  caf::scoped_actor self{client};
+  CAF_CHECK(call(kept, get_metrics{}));
+  for (const auto& each : {revoked, narrowed, demoted}) {
+    CAF_CHECK(call(each, get_metrics{}));
+    self->monitor(each);
+  }
+  write_credentials(file, line("read", "write") + line("shop", "write prefix=shop/eu/") + line("administer", "read"));
+  for (auto i = 0; i < 3; ++i)
+    self->receive([](const caf::down_msg&) {}, caf::after(patience) >> [] { CAF_FAIL("a connection stays open"); });
+  CAF_CHECK(refusals() == 3);
+  CAF_CHECK(refuses(as("write"), caf::make_message(get_metrics{})));
+  CAF_CHECK(call(kept, get_metrics{}) && call(as("shop"), get_metrics{}));
 }
 
 CAF_TEST(the node keeps no memory of the guard of a closed connection) {

@@ -52,6 +52,19 @@ const std::string second_token = " token-sha256=" + net::token_hash("second");
 
 } // namespace
 
+CAF_TEST(a credential has up to 64 actor patterns and then no keys) {
+  std::string line = "ada write" + first_token;
+  for (std::size_t i = 0; i < actor_patterns_max; ++i)
+    line += " actor=t" + std::to_string(i);
+  CAF_CHECK(!net::parse_credentials(line + " actor=more"));
+  listed_callers limited{line}, unlimited{"ada write" + first_token};
+  auto ada = limited.access->identify(token_proof("first")).sender;
+  CAF_CHECK(ada.may_use_actor("t63", "any") && !ada.may_use_actor("t64", "any") && !ada.may_use("t1/key"));
+  CAF_CHECK(!net::missing_right(ada, access_right::read, true).empty());
+  CAF_CHECK(!net::keeps_permissions(unlimited.access->identify(token_proof("first")).sender, ada));
+  CAF_CHECK(limited.audit->credentials_digest() != unlimited.audit->credentials_digest());
+}
+
 CAF_TEST(each mistake in the file names its line and its rule) {
   const std::pair<std::string, std::string> cases[] = {
     {"a/b read certificate", "a name has"},
@@ -64,6 +77,12 @@ CAF_TEST(each mistake in the file names its line and its rule) {
     {"ada read certificate prefix=shop", "must end with '/'"},
     {"ada read certificate prefix=", "must end with '/'"},
     {"ada administer certificate prefix=shop/", "only the rights read and write"},
+    {"ada administer certificate actor=account", "only the rights read and write"},
+    {"ada read certificate actor=", "TYPE/PREFIX*"},
+    {"ada read certificate actor=acc*", "TYPE/PREFIX*"},
+    {"ada read certificate actor=/ann", "TYPE/PREFIX*"},
+    {"ada read certificate actor=account/eu/", "TYPE/PREFIX*"},
+    {"ada read certificate actor=account/*/ann", "TYPE/PREFIX*"},
     {"* administer", "cannot administer"},
     {"* read certificate", "no token and no certificate"},
     {"bob write certificate", "an earlier line has the name bob"},

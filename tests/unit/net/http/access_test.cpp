@@ -61,6 +61,17 @@ CAF_TEST(a short token opens nothing although the file lists it) {
   CAF_CHECK_EQUAL(get(client, "/v1/settings", bearer("sixteen-letters!")).status, 200);
 }
 
+CAF_TEST(a node with a name of its own accepts the host name of its machine) {
+  auto settings = raft_config::quick();
+  settings.node_name = "n1";
+  web_node node{settings};
+  CAF_REQUIRE(node.is_up());
+  httplib::Client client{"127.0.0.1", node.port};
+  auto machine = raft_config{}.effective_node_name();
+  CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", machine + ":80"}}).status, 200);
+  CAF_CHECK_EQUAL(get(client, "/metrics", {{"Host", machine + ".attacker.example"}}).status, 421);
+}
+
 CAF_TEST(requests of foreign pages are refused) {
   access_rules open;
   open.hosts = {"node.example"};
@@ -68,6 +79,7 @@ CAF_TEST(requests of foreign pages are refused) {
   CAF_CHECK_EQUAL(refusal_of("[::1]:80", {}), 200);
   CAF_CHECK_EQUAL(refusal_of("localhost", {}), 200);
   CAF_CHECK_EQUAL(refusal_of("node.example:80", {}, open), 200);
+  CAF_CHECK_EQUAL(refusal_of("Node.Example:80", {}, open), 200);
   CAF_CHECK_EQUAL(refusal_of("attacker.example:80", {}, open), 421);
   CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:80"}}), 200);
   CAF_CHECK_EQUAL(refusal_of("localhost:80", {{"origin", "http://localhost:81"}}), 403);
@@ -112,7 +124,12 @@ CAF_TEST(without the right to administrate only the log is open) {
   CAF_CHECK_EQUAL(post(client, "/v1/partitions/1/split", json::object(), bearer(token)).status, 403);
   CAF_CHECK_EQUAL(get(client, "/v1/settings", bearer(token)).status, 403);
   auto self = get(client, "/v1/whoami", bearer(token)).content;
-  CAF_CHECK((self == json{{"name", "ann"}, {"right", "write"}, {"prefixes", json::array()}, {"address", "127.0.0.1"}}));
+  CAF_CHECK((self
+             == json{{"name", "ann"},
+                     {"right", "write"},
+                     {"prefixes", json::array()},
+                     {"actors", json::array()},
+                     {"address", "127.0.0.1"}}));
 }
 
 CAF_TEST(with certificates a visitor shows one or the token) {

@@ -243,7 +243,8 @@ CAF_TEST(a token is rotated and revoked on an open connection) {
   CAF_CHECK_EQUAL(one->ask("GET /v1/settings").status, 200);
   CAF_CHECK_EQUAL(ask_as({test::token_of("next")}, node.port, "GET /v1/settings").status, 200);
   give(credential_line("ann", "administer", test::token_of("next")));
-  CAF_CHECK_EQUAL(one->ask("GET /metrics").status, 401);
+  CAF_CHECK(one->rest() == ""); // an idle connection would keep its slot
+  CAF_CHECK_EQUAL(sends("GET /metrics")->answer().status, 401);
   CAF_CHECK_EQUAL(ask_as({test::token_of("next")}, node.port, "GET /v1/settings").status, 200);
 }
 
@@ -284,7 +285,7 @@ CAF_TEST(readers of the log neither end a hold nor take the last places for copi
   give(credential_line("ann", "read", token) + credential_line("admin", "administer", test::token_of("admin")));
   CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log?hold=1")->answer().status, 403);
   std::vector<std::unique_ptr<visitor>> readers;
-  while (readers.size() < 12)
+  while (readers.size() < 21)
     CAF_REQUIRE_EQUAL(readers.emplace_back(sends("GET /v1/partitions/1/log"))->head().status, 200);
   CAF_CHECK_EQUAL(sends("GET /v1/partitions/1/log")->head().status, 503);
   CAF_CHECK_EQUAL(ask_as({test::token_of("admin")}, node.port, "GET /v1/partitions/1/log?follow=0").status, 200);

@@ -1,0 +1,141 @@
+/// Decides whether a caller may send a request at the client port: by its permission, and by the application's check.
+#pragma once
+
+#include "kommander/detail/encoding.hpp"
+#include "kommander/raft.hpp"
+#include "net/security/credentials.hpp"
+
+namespace kommander::net {
+
+class request_check {
+public:
+  request_check(const key_confinement& confine, const caller& sender) : confine_{confine}, sender_{sender} {}
+
+  /// `needed`: the permission for this request on a plain log. The application may rewrite the payloads.
+  template <class Request>
+  failure_or<done> permit(Request& what, access_right needed) const {
+    if (std::is_same_v<Request, worker_request> && confine_.is_exclusive)
+      needed = access_right::read; // only the service knows whether the request changes anything
+    if (auto missing = missing_right(sender_, needed, static_cast<bool>(confine_), confine_.is_exclusive);
+        !missing.empty())
+      return failure{status::unauthorized, std::move(missing)};
+    return is_confined() && is_for_data(needed) ? check_request(what) : done{};
+  }
+
+  /// True if an administrator bypasses the service. A node without credentials has no name for the audit line.
+  template <class Request>
+  [[nodiscard]] bool bypasses_service(const Request& what, access_right needed) const {
+    if (!confine_.is_exclusive || is_confined() || sender_.name.starts_with('*') || !is_for_data(needed))
+      return false;
+    auto copy = what;
+    return !check_request(copy);
+  }
+
+  /// Removes the entries that the caller must not see.
+  void filter(applied_page& page) const {
+    if (!is_confined())
+      return;
+    std::string kept;
+    byte_writer out{kept};
+    for (byte_reader in{page.entries}; in.ok() && in.remaining() > 0;) {
+      auto next = in.get_entry();
+      if (auto payload = next.payload; in.ok() && ask(use::entry, next.type, payload))
+        out.put(next);
+    }
+    page.entries = bytes{std::move(kept)};
+  }
+
+private:
+  using use = confined_request::use;
+
+  static bool is_for_data(access_right needed) {
+    return needed == access_right::read || needed == access_right::write;
+  }
+
+  [[nodiscard]] bool is_confined() const {
+    return confine_.is_exclusive ? sender_.right != access_right::administer : sender_.is_limited();
+  }
+
+  failure_or<done> ask(use kind, std::string_view type, bytes& payload) const try {
+    auto allowed = confine_(sender_, {kind, type, payload});
+    if (!allowed)
+      return allowed.error();
+    payload = std::move(*allowed);
+    return done{};
+  } catch (...) {
+    return failure{status::unauthorized, "the application has thrown while it checked the keys of the request"};
+  }
+
+  failure_or<done> ask_service(use kind) const {
+    bytes none;
+    return confine_.is_exclusive ? ask(kind, {}, none) : done{};
+  }
+
+  failure_or<done> only_on_plain_log(const char* what) const {
+    if (!confine_.is_exclusive)
+      return done{};
+    return failure{status::unauthorized,
+                   std::string{what}
+                     + " needs the permission administer, because this node's log belongs to a service: "
+                       "use the service's own requests, or an administrator's credential"};
+  }
+
+  template <class Request>
+  failure_or<done> check_request(Request& what) const {
+    if constexpr (requires { what.partition == system_partition; })
+      if (confine_.is_exclusive && what.partition == system_partition)
+        return only_on_plain_log("partition 0");
+    return check(what);
+  }
+
+  /// A service denies each request that has no overload below.
+  template <class Request>
+  failure_or<done> check(Request&) const {
+    return only_on_plain_log("this request");
+  }
+
+  /// It shows only an index, as the status does.
+  failure_or<done> check(read_barrier&) const {
+    return done{};
+  }
+
+  failure_or<done> check(read_applied& x) const {
+    auto names_system = x.from.stage != cursor_stage::seeking && x.from.partition == system_partition;
+    return names_system ? only_on_plain_log("partition 0") : ask_service(use::feed);
+  }
+
+  failure_or<done> check(query& x) const {
+    return ask(use::query, {}, x.payload);
+  }
+
+  failure_or<done> check(worker_request& x) const {
+    return ask(use::worker, x.name, x.payload);
+  }
+
+  failure_or<done> check(propose& x) const {
+    if (x.payloads.empty())
+      return x.type == close_session_type && x.auto_commit ? ask_service(use::session_end)
+                                                           : only_on_plain_log("an empty proposal");
+    for (auto& payload : x.payloads)
+      if (auto allowed = check_entry(x.type, payload, x.auto_commit); !allowed)
+        return allowed;
+    return done{};
+  }
+
+  failure_or<done> check(propose_batch& x) const {
+    for (auto& each : x.entries)
+      if (auto allowed = check_entry(each.type, each.payload, each.auto_commit); !allowed)
+        return allowed;
+    return x.entries.empty() ? only_on_plain_log("an empty proposal") : done{};
+  }
+
+  failure_or<done> check_entry(std::string_view type, bytes& payload, bool auto_commit) const {
+    auto allowed = ask(use::proposal, type, payload);
+    return allowed && !auto_commit ? only_on_plain_log("a manual proposal") : allowed;
+  }
+
+  const key_confinement& confine_;
+  const caller& sender_;
+};
+
+} // namespace kommander::net

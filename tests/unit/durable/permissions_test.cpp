@@ -1,0 +1,227 @@
+/// What each credential can do with durable actors at the client port. The suite http_rights covers the HTTP port.
+#define CAF_SUITE durable_permissions
+
+#include <caf/test/unit_test.hpp>
+
+#include "actors/durable/permissions.hpp"
+#include "kommander/kommander.hpp"
+#include "tests/support/credentials.hpp"
+#include "tests/support/eventually.hpp"
+#include "tests/support/ports.hpp"
+#include "tests/support/system_config.hpp"
+#include "tests/support/temporary_directory.hpp"
+#include "tests/support/text.hpp"
+
+using namespace kommander;
+using namespace std::chrono_literals;
+
+namespace vaults {
+
+struct add {};
+struct peek {};
+struct mint {};
+struct audit_sum {};
+struct bounce {};
+KOMMANDER_FIELDS(add)
+KOMMANDER_FIELDS(peek)
+KOMMANDER_FIELDS(mint)
+KOMMANDER_FIELDS(audit_sum)
+KOMMANDER_FIELDS(bounce)
+
+struct vault {
+  std::int64_t sum = 0;
+
+  std::int64_t on(const add&) {
+    return ++sum;
+  }
+
+  std::int64_t on(const peek&) const {
+    return sum;
+  }
+
+  std::int64_t on(const mint&) {
+    return sum += 1000;
+  }
+
+  std::int64_t on(const audit_sum&) const {
+    return sum;
+  }
+
+  /// Leaves a dead letter.
+  void on(const bounce&, context& here);
+};
+KOMMANDER_FIELDS(vault, sum)
+KOMMANDER_DURABLE(vault, add, peek, mint, audit_sum, bounce)
+
+void vault::on(const bounce&, context& here) {
+  if (here.sender())
+    throw refused{"bounced"};
+  here.send<vault>("sink", bounce{});
+}
+
+} // namespace vaults
+
+using namespace vaults;
+
+namespace {
+
+const durable_id ann{"vault", "ann"};
+const partition_id first_partition{1};
+
+request_key key_of_ann() {
+  return request_key::of_hash(durable::hash_of(ann));
+}
+
+worker_request task_for_ann(const durable::host_task& task) {
+  return {.name = durable::host_name, .payload = encode(task), .key = key_of_ann()};
+}
+
+struct guarded_vaults {
+  guarded_vaults() {
+    std::string lines;
+    for (const auto* right : {"read", "write", "administer"})
+      lines += test::credential_line(right, right, test::token_of(right));
+    lines += test::credential_line("eu", "write", test::token_of("eu"),
+                                   "actor=vault/eu/* actor=vault/eu/a* actor=vault/ann actor=vau");
+    config.node_name = "n1";
+    config.host = test::own_address();
+    config.port = test::next_port();
+    config.client_port = test::next_port();
+    config.data_dir = disk / "data";
+    config.security.credentials_file = test::write_credentials(disk / "credentials", lines);
+    bank = spawn_durable<vault>(system, config, durable_options{}.offer<vault, add, peek>()).value();
+    audit = audit_of(&system, bank->node().id());
+    CAF_REQUIRE(call(bank->actor<vault>("ann"), add{}).ok());
+  }
+
+  ~guarded_vaults() {
+    std::ignore = call(bank->node(), stop{});
+  }
+
+  durable_client client_of(const std::string& name) {
+    client_config wanted{.nodes = {{.address = {config.host, config.client_port}}}};
+    wanted.security.token = test::token_of(name);
+    return connect_durable(remote, wanted).value();
+  }
+
+  raft_actor port_for(const std::string& name) {
+    return connect(remote, {config.host, config.client_port}, 60s, {.token = test::token_of(name)}).value();
+  }
+
+  /// True if the port has rejected the request with these words, and has reported that to the audit trail.
+  template <class T>
+  bool is_denied(const failure_or<T>& got, const std::string& words) {
+    CAF_MESSAGE((got ? "success" : got.error().message));
+    auto before = std::exchange(denials, audit->refusals(access_port::client).forbidden);
+    return !got && got.error().code == status::unauthorized && test::contains(got.error().message, words)
+           && denials > before;
+  }
+
+  bool has_admin_line(const std::string& request) const {
+    return std::ranges::any_of(audit->recent(), [&](const audit_line& x) {
+      return x.credential == "administer" && x.request.starts_with(request);
+    });
+  }
+
+  test::temporary_directory disk{true};
+  raft_config config;
+  test::middleman_config settings, remote_settings;
+  caf::actor_system system{settings}, remote{remote_settings};
+  std::optional<durable_node> bank;
+  std::shared_ptr<audit_trail> audit;
+  std::uint64_t denials = 0;
+};
+
+} // namespace
+
+CAF_TEST(a reader cannot make a read write a receipt) {
+  auto check = durable::confinement(durable_options{}.offer<vault, peek>().offers);
+  auto sent = encode(durable::host_task{durable::batch{ann, 1, 1, 5s, 9s, {{detail::pack(peek{})}}}});
+  auto unknown_until_for = [&](access_right right) {
+    auto passed = check({"x", "", right}, {confined_request::use::worker, durable::host_name, sent}).value();
+    return std::get<durable::batch>(decode<durable::host_task>(passed).value()).unknown_until;
+  };
+  CAF_CHECK(unknown_until_for(access_right::read) == 0s && unknown_until_for(access_right::write) == 9s);
+}
+
+CAF_TEST_FIXTURE_SCOPE(permission_tests, guarded_vaults)
+
+CAF_TEST(only an administrator gets beneath the handlers and that leaves an audit line) {
+  using namespace durable;
+  auto record = durable::name_of(row_kind::record, ann);
+  auto forged =
+    encode(step{"none", 0, 1, millis::max(), {{record, encode(actor_record{7, encode(vault{999})}), true}}});
+  const propose raw{.type = "step", .payloads = forged, .key = key_of_ann()};
+  for (const auto* name : {"write", "eu"}) {
+    auto port = port_for(name);
+    auto needs_admin = [&](auto request) { return is_denied(call(port, std::move(request)), "administer"); };
+    CAF_CHECK(needs_admin(raw));
+    CAF_CHECK(needs_admin(propose_batch{.entries = {{"step", forged, true, {}, key_of_ann()}}}));
+    CAF_CHECK(needs_admin(close_session(first_partition, client_id{7}, 1)));
+    CAF_CHECK(needs_admin(commit_proposal{first_partition, {1, 1}}));
+    CAF_CHECK(needs_admin(rollback_proposal{first_partition, {1, 1}}));
+    CAF_CHECK(needs_admin(get_pending_tickets{first_partition}));
+    CAF_CHECK(needs_admin(read_barrier{system_partition}));
+    CAF_CHECK(needs_admin(query{.payload = encode(store_question{pull{ann, ann}}), .key = key_of_ann()}));
+    CAF_CHECK(needs_admin(query{system_partition, encode(store_question{encode(inspection_question{read_counts{}})})}));
+    CAF_CHECK(needs_admin(worker_request{.name = "other", .key = key_of_ann()}));
+    for (const auto& task : std::vector<host_task>{
+           hint{ann, ann}, due_rows{{record}}, effect_result{record, "1"}, mend{record, true}, batch{ann},
+           batch{ann, 1, 1, {}, {}, std::vector<durable::request>(batch_requests_max + 1, {detail::pack(add{})})},
+           batch{ann, 1, 1, {}, {}, {{detail::pack(add{})}, {detail::pack(mint{})}}}})
+      CAF_CHECK(needs_admin(task_for_ann(task)));
+    auto code = status::success;
+    detail::send_and_wait(caf::actor_cast<caf::strong_actor_ptr>(port), caf::make_message(read_applied{}), 60s, {},
+                          [&](cafx::message_content& page) { code = cafx::take<applied_page>(page).value().code; });
+    CAF_CHECK(code == status::unauthorized);
+  }
+  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 1);
+  CAF_CHECK(call(port_for("administer"), raw).ok() && has_admin_line("raw propose"));
+  CAF_CHECK(call(bank->actor<vault>("ann"), peek{}).value() == 999); // so the denied step was a valid one
+}
+
+CAF_TEST(a message must be offered and a const handler needs only read) {
+  auto reader = client_of("read"), writer = client_of("write"), admin = client_of("administer");
+  CAF_CHECK(call(writer.actor<vault>("ann"), add{}).value() == 2);
+  CAF_CHECK(call(reader.actor<vault>("ann"), peek{}).value() == 2);
+  CAF_CHECK(is_denied(call(reader.actor<vault>("ann"), add{}), "needs write"));
+  CAF_CHECK(is_denied(call(reader.actor<vault>("ann", idempotency_key{"k"}), peek{}), "idempotency key"));
+  CAF_CHECK(is_denied(call(writer.actor<vault>("ann"), mint{}), "does not offer"));
+  CAF_CHECK(is_denied(call(reader.actor<vault>("ann"), audit_sum{}), "does not offer"));
+  CAF_CHECK(call(admin.actor<vault>("ann"), add{}).value() == 3 && !has_admin_line("raw"));
+  CAF_CHECK(call(admin.actor<vault>("ann"), mint{}).value() == 1003 && has_admin_line("raw worker_request"));
+}
+
+CAF_TEST(a limited credential reaches and lists only its actors and their problems) {
+  auto eu = client_of("eu"), reader = client_of("read");
+  for (const auto* name : {"eu/al", "eu/bo", "ann"})
+    CAF_CHECK(call(eu.actor<vault>(name), add{}).ok() && call(eu.inspector(), show_actor{{"vault", name}}).ok());
+  for (const auto* name : {"anna", "eu", "us/cy"}) {
+    CAF_CHECK(is_denied(call(eu.actor<vault>(name), add{}), name));
+    CAF_CHECK(call(bank->actor<vault>(name), add{}).value() == 1);
+    CAF_CHECK(is_denied(call(eu.inspector(), show_actor{{"vault", name}}), name));
+  }
+  for (std::size_t limit : {1u, 100u}) {
+    std::string names;
+    for (std::optional<std::string> after = ""; after;) {
+      auto page = call(eu.inspector(), list_actors{"vault", *after, limit}).value();
+      for (const auto& name : page.names)
+        names += name + " ";
+      after = page.next;
+    }
+    CAF_CHECK_EQUAL(names, "ann eu/al eu/bo ");
+  }
+  CAF_CHECK(is_denied(call(eu.inspector(), list_actors{"other"}), "limits"));
+  for (const auto* name : {"eu/al", "us/cy"})
+    CAF_CHECK(call(bank->actor<vault>(name), bounce{}).ok());
+  std::vector<actor_problem> all;
+  const list_problems dead{.kind = problem_kind::dead_letter};
+  CAF_REQUIRE(test::eventually([&] { return (all = call(reader.inspector(), dead).value().problems).size() == 2; }));
+  auto own = call(eu.inspector(), list_problems{}).value().problems;
+  CAF_CHECK(!own.empty() && std::ranges::all_of(own, [](const auto& x) { return x.actor.name == "eu/al"; }));
+  CAF_CHECK(is_denied(call(eu.inspector(), delete_problem{all[1].id}), "us/cy"));
+  CAF_CHECK(is_denied(call(reader.inspector(), delete_problem{all[0].id}), "needs write"));
+  CAF_CHECK(call(eu.inspector(), delete_problem{all[0].id}).ok());
+}
+
+CAF_TEST_FIXTURE_SCOPE_END()
