@@ -13,6 +13,9 @@ namespace {
 constexpr time_span feed_pause_min = std::chrono::milliseconds{10};
 constexpr time_span feed_pause_max = std::chrono::milliseconds{500};
 
+/// Number of failed reads before a timeout ends the feed. Two silent replicas can use up the time, although a majority works.
+constexpr unsigned feed_attempts_min = 3;
+
 constexpr std::uint64_t page_bytes_min = 4096;
 
 bool has_begun(const log_cursor& cursor) noexcept {
@@ -201,6 +204,8 @@ void feed_core::answered(const feed_read& read, applied_page page, time_point no
     each.is_asked = false;
     if (page.code == status::snapshot_required && each.cursor.next != after_all)
       each.first = std::min(each.first, page.next.empty() ? each.cursor.next + 1 : page.next.front().next);
+    if (each.failures == 0) // the silence began with the read, not with its failure
+      each.failing_since = read.sent;
     if (has_failed)
       return fail(at, {page.code == status::success ? status::errored : page.code, std::move(page.reason)}, now);
     each.failures = 0;
@@ -220,15 +225,14 @@ void feed_core::answered(const feed_read& read, applied_page page, time_point no
 
 void feed_core::fail(stream_map::iterator at, failure why, time_point now) {
   auto& each = at->second;
-  if (each.failures++ == 0)
-    each.failing_since = now;
+  ++each.failures;
   ++each.turn;
   if (!each.lost && (why.code == status::snapshot_required || why.code == status::unknown_partition)) {
     each.lost = why;
     each.failures = 1;
     each.turn = 0; // a hold of the application is on the nearest node
   }
-  auto is_late = now - each.failing_since >= timeout_;
+  auto is_late = now - each.failing_since >= timeout_ && each.failures >= feed_attempts_min;
   if (retry_of(why.code) == retry::never)
     end_ = std::move(why);
   else if (each.lost && (is_late || each.failures > attempts_max))

@@ -3,12 +3,17 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
 #include <utility>
 
 namespace kommander {
+
+namespace detail {
+class store_health;
+} // namespace detail
 
 /// Room on the fullest disk of a node.
 enum class disk_level : std::uint8_t {
@@ -78,6 +83,19 @@ public:
     directories_.insert(directory);
   }
 
+  std::atomic<std::uint64_t> reserve_bytes{0}; ///< The setting `disk_reserve_bytes`.
+
+  /// Returns the stores among the state machines.
+  [[nodiscard]] std::set<std::shared_ptr<detail::store_health>> stores() const {
+    std::lock_guard guard{mutex_};
+    return stores_;
+  }
+
+  void watch_store(std::shared_ptr<detail::store_health> store) {
+    std::lock_guard guard{mutex_};
+    stores_.insert(std::move(store));
+  }
+
 private:
   std::atomic<disk_level> level_{disk_level::ample};
   std::atomic<bool> has_worsened_{false};
@@ -85,6 +103,7 @@ private:
   disk_facts facts_;
   std::string log_failure_;
   std::set<std::string> directories_;
+  std::set<std::shared_ptr<detail::store_health>> stores_;
 };
 
 } // namespace kommander

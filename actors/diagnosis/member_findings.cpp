@@ -84,12 +84,19 @@ void find_in_disk(const std::string& name, raft_id node, const node_status& stat
   if (!status.log_failure.empty())
     out.add(log_failed, node, sentence("The log of " + name + " refuses all writes: " + status.log_failure),
             "Repair or replace the disk, and start " + name + " again.");
+  if (!status.store_failure.empty())
+    out.add(store_failed, node, sentence("The store of " + name + " has failed: " + status.store_failure),
+            "Check its disk. The node rebuilds the store by itself as soon as it can; see handbook/failed-store.md.");
+  else if (status.store_rebuilding)
+    out.add(store_failed, node, "The store of " + name + " is being rebuilt from the other replicas.",
+            "Keep the other nodes running, and check the disk of " + name + ". Its log names the cause.");
   auto used = status.disk_bytes - std::min(status.disk_bytes, status.disk_free_bytes);
   if (status.disk_full)
     out.add(disk_full, node,
             sentence("The disk of " + name
                      + " is full, so partitions that need it refuse proposals: " + status.disk_shortage),
-            "Delete other files there, or enlarge the disk. Never delete files of the node. It continues by itself.");
+            "Delete keys, actors or other files there, or enlarge the disk. Never delete files of the node. It "
+            "continues by itself.");
   else if (is_near(used, status.disk_bytes))
     out.add(disk_near_limit, node,
             fmt::format("The disk of {} has only {} of {} left.", name, mebibytes(status.disk_free_bytes),
@@ -105,6 +112,8 @@ void find_in_process(const std::string& name, raft_id node, const node_status& s
     out.add(descriptors_near_limit, node,
             fmt::format("{} uses {} of {} file descriptors.", name, status.descriptors, status.descriptors_max),
             "Raise the limit (ulimit -n, LimitNOFILE), or close connections. At the limit, the node refuses them.");
+  for (const auto& each : status.client_limits)
+    out.add(client_limit, node, name + " is short of " + each.subject + ": " + each.text + ".", each.remedy);
   if (status.overloaded_for >= std::chrono::seconds{10})
     out.add(overloaded, node,
             fmt::format("{} gets more requests than it can serve, and has been refusing the rest for {} s.", name,
@@ -180,6 +189,45 @@ void find_upgrade(const cluster_view& view, Number member_info::*which, finding_
             remedy);
 }
 
+/// Returns for example "3 hours ahead of".
+std::string skew_text(std::int64_t skew_ms) {
+  auto seconds = (std::abs(skew_ms) + 500) / 1000;
+  auto [size, unit] = seconds >= 72 * 3600 ? std::pair{86'400, "days"}
+                      : seconds >= 7200    ? std::pair{3600, "hours"}
+                      : seconds >= 120     ? std::pair{60, "minutes"}
+                                           : std::pair{1, "seconds"};
+  return fmt::format("{} {} {}", (seconds + size / 2) / size, unit, skew_ms > 0 ? "ahead of" : "behind");
+}
+
+/// The log clock is the latest one of all members. A member lacks its downtime until there has been an election.
+void find_clock_skew(const cluster_view& view, finding_list& out) {
+  constexpr std::int64_t skew_max = 60'000; // far above the time that a round of statuses takes
+  std::uint64_t log_clock = 0;
+  std::vector<std::pair<std::int64_t, raft_id>> walls;
+  for (const auto& [node, status] : view.facts.statuses) {
+    log_clock = std::max(log_clock, status.clock.milliseconds());
+    if (status.wall_clock != 0)
+      walls.emplace_back(static_cast<std::int64_t>(std::min(status.wall_clock, hlc_timestamp::milliseconds_max)), node);
+  }
+  if (walls.empty() || std::ranges::none_of(view.partitions, [](const auto& x) { return static_cast<bool>(x.leader); }))
+    return;
+  std::ranges::sort(walls);
+  auto logged = static_cast<std::int64_t>(log_clock);
+  auto median = std::clamp(logged, walls[(walls.size() - 1) / 2].first, walls[walls.size() / 2].first);
+  if (std::abs(logged - median) > skew_max)
+    out.add(clock_skew, {}, "The log clock is " + skew_text(logged - median) + " the wall clocks of most members.",
+            logged > median ? "Check the wall clocks. If they are right, read \"Wrong clocks\" in the handbook: the "
+                              "log clock never goes back."
+                            : "If the wall clocks are wrong, correct them before the next election: it moves the log "
+                              "clock to their time for good. If they are right, transfer a leadership.");
+  for (auto [wall, node] : walls)
+    if (std::abs(wall - median) > skew_max)
+      out.add(clock_skew, node,
+              "The wall clock of " + view.name_of(node) + " is " + skew_text(wall - median)
+                + " those of the other members.",
+              "Check the time service on all nodes. A majority of wrong wall clocks would move the log clock.");
+}
+
 void find_in_roster(const cluster_view& view, finding_list& out) {
   const auto& map = view.facts.map;
   auto voters = map.roster.in_role(member_role::voter).size();
@@ -229,6 +277,7 @@ void find_in_members(const cluster_view& view, finding_list& out) {
     find_in_process(view.name_of(node), node, status, out);
   }
   find_in_credentials(view, out);
+  find_clock_skew(view, out);
   if (roster.version)
     find_in_roster(view, out);
 }

@@ -115,6 +115,24 @@ std::optional<std::string> actor_rows::erase_some(const std::string& first, cons
   return rest;
 }
 
+bool actor_rows::frees_space(bool state_has_shrunk) const {
+  if (!state_has_shrunk
+      && std::ranges::all_of(changes_, [](const auto& each) { return each.second.value.has_value(); }))
+    return false;
+  // Each request needs a receipt, which soon expires. A garbage row stands for rows that are about to go.
+  auto counts = [](const row_change& x) {
+    auto kind = static_cast<row_kind>(x.name.front());
+    return !x.value || (kind != row_kind::receipt && kind != row_kind::inbox && kind != row_kind::garbage);
+  };
+  std::size_t freed = 0, needed = change_overhead_bytes; // a number with fewer digits is not a removal
+  for (const auto& [name, each] : changes_)
+    needed += each.value && counts(each) ? size_of(each) : 0;
+  for (auto next = changes_.begin(); next != changes_.end() && freed < needed; ++next)
+    if (auto old = counts(next->second) ? on_disk([&] { return stored_.get(next->first); }) : std::nullopt)
+      freed += size_of({old->name, old->value});
+  return freed >= needed;
+}
+
 void actor_rows::mark() {
   undo_.clear();
   marked_size_ = size_;

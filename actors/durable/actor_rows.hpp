@@ -19,7 +19,7 @@ inline millis time_of(const hlc_timestamp& x) noexcept {
 
 template <class T>
 T decoded_row(std::string_view name, const bytes& value) {
-  auto found = decode<T>(value);
+  auto found = decode<T>(unpack_guarded(value).content);
   if (!found)
     throw_damaged(name, found.error());
   return std::move(found).value();
@@ -95,6 +95,9 @@ public:
   [[nodiscard]] std::size_t size_since_mark() const noexcept {
     return size_ - std::min(size_, marked_size_);
   }
+
+  /// True if the changes make the stored rows smaller. It reads them only if a row is erased, or if `state_has_shrunk`.
+  [[nodiscard]] bool frees_space(bool state_has_shrunk) const;
 
   /// Throws an earlier error of the disk again, which a handler may have caught.
   void require_disk() const;

@@ -9,6 +9,8 @@ namespace kommander::durable {
 /// The runner has ended `host_state::work`.
 struct core_returned {};
 
+struct retry_time_query {};
+
 struct host_event {
   host_input input;
 };
@@ -26,12 +28,13 @@ struct effect_report {
 KOMMANDER_LOCAL_MESSAGE(20'883, kommander::durable::effect_report)
 KOMMANDER_LOCAL_MESSAGE(20'881, kommander::durable::core_returned)
 KOMMANDER_LOCAL_MESSAGE(20'882, kommander::durable::host_event)
+KOMMANDER_LOCAL_MESSAGE(20'884, kommander::durable::retry_time_query)
 
 namespace kommander::durable {
 
 namespace {
 
-using host_actor = cafx::extended<worker_actor, void(core_returned), void(host_event)>;
+using host_actor = cafx::extended<worker_actor, void(core_returned), void(host_event), void(retry_time_query)>;
 
 using effect_reporter = cafx::typed<void(effect_report)>;
 
@@ -53,6 +56,8 @@ constexpr std::size_t proposed_steps_max = 256, proposed_bytes_max = std::size_t
 
 /// Pause before a step is proposed again.
 constexpr millis step_pause{20};
+
+constexpr millis time_query_backoff{100};
 
 /// Shorter than the time of the hint that waits for the pull.
 constexpr millis pull_timeout{5000};
@@ -154,11 +159,16 @@ public:
   behavior_type make_behavior() override {
     cafx::use_library_handlers(this);
     ask(
-      this, here_.node(), get_clock{}, [this](const hybrid_clock& clock) { begin(clock); },
+      this, here_.node(), get_clock{},
+      [this](const hybrid_clock& found) {
+        log_clock_ = found;
+        read_time();
+      },
       [this](const caf::error& why) { quit(why); });
     return {
       [this](worker_task& task) {
         auto promise = make_response_promise<worker_answer>();
+        read_time();
         tasks_.emplace(++last_task_, promise);
         take(task_arrived{last_task_, task.key.hash(), std::move(task.payload)});
         return promise;
@@ -168,6 +178,10 @@ public:
         advance();
       },
       [this](host_event& event) { take(std::move(event.input)); },
+      [this](retry_time_query) {
+        reads_time_ = false;
+        read_time();
+      },
     };
   }
 
@@ -182,13 +196,33 @@ public:
   }
 
 private:
-  void begin(const hybrid_clock& clock) {
+  /// One reading of the stopwatch is enough, because it never stops on a leader. But the version may still rise.
+  void read_time() {
+    if (!log_clock_ || *version_ >= guard_version || std::exchange(reads_time_, true))
+      return;
+    ask(
+      this, here_.log, query{.payload = bytes::copy(time_query), .policy = read_policy::local, .forward = false},
+      [this](const query_result& found) {
+        auto time = decode<partition_time>(found.answer).value();
+        reads_time_ = false;
+        *version_ = time.version;
+        if (!core_)
+          begin(*log_clock_, time.steady);
+      },
+      [this](const caf::error&) { delayed_send(this, time_query_backoff, retry_time_query{}); });
+  }
+
+  void begin(const hybrid_clock& clock, time_span steady) {
     surroundings around{here_.partition, supplies_->code, supplies_->counters, {}, {}, {}};
     around.read = [store = supplies_->store, partition = here_.partition](std::uint32_t key_hash, const auto& reader) {
       store.read(partition, request_key::of_hash(key_hash), reader);
     };
     around.now = [clock] { return clock.now(); };
-    around.advance = [clock](const hlc_timestamp& seen) { return clock.advance(seen); };
+    around.advance = [clock](const hlc_timestamp& seen) { return detail::follow_peer_clock(clock, seen); };
+    around.uncertainty = [clock] { return clock.uncertainty(); };
+    around.time = [local = &system().clock(), origin = system().clock().now() - steady, version = version_] {
+      return partition_time{std::chrono::floor<time_span>(local->now() - origin), *version};
+    };
     auto unique = clock.now();
     std::seed_seq seeds{seed_, seed_ >> 32, unique.time, unique.time >> 32, unique.node, unique.node >> 32};
     around.random.seed(seeds);
@@ -217,7 +251,7 @@ private:
   }
 
   void carry_out(host_output& output) {
-    propose_steps(output.steps);
+    propose_steps(output.steps, output.removals);
     for (auto& [task, answer] : output.answers) {
       auto open = tasks_.extract(task);
       if (answer)
@@ -237,15 +271,18 @@ private:
       delayed_send(this, step_pause, host_event{pause_ended{}});
   }
 
-  void propose_steps(std::vector<std::pair<durable_id, bytes>>& steps) {
+  void propose_steps(std::vector<std::pair<durable_id, bytes>>& steps, const std::set<durable_id>& removals) {
     for (auto next = steps.begin(); next != steps.end();) {
       propose_batch together{.entries = {}, .forward = false};
       std::vector<durable_id> actors;
       for (std::size_t size = 0; next != steps.end() && actors.size() < proposed_steps_max; ++next) {
         if (size += next->second.size(); size > proposed_bytes_max && !actors.empty())
           break;
-        together.entries.push_back(
-          {"step", std::move(next->second), true, {}, request_key::of_hash(hash_of(next->first))});
+        together.entries.push_back({removals.contains(next->first) ? removal_type : step_type,
+                                    std::move(next->second),
+                                    true,
+                                    {},
+                                    request_key::of_hash(hash_of(next->first))});
         actors.push_back(std::move(next->first));
       }
       detail::send_request(
@@ -327,7 +364,10 @@ private:
   worker_context here_;
   std::shared_ptr<host_supplies> supplies_;
   std::uint64_t seed_;
-  std::shared_ptr<host_state> core_; ///< Null until the clock has arrived.
+  std::optional<hybrid_clock> log_clock_;
+  std::shared_ptr<std::atomic<std::uint32_t>> version_ = std::make_shared<std::atomic<std::uint32_t>>(0);
+  bool reads_time_ = false;          ///< True during a `time_query` and its backoff.
+  std::shared_ptr<host_state> core_; ///< Null until both clocks have arrived.
   bool is_core_away_ = false;        ///< True while a runner has the core.
   std::vector<host_input> inputs_;   ///< They wait for the core.
   std::map<task_id, caf::typed_response_promise<worker_answer>> tasks_;

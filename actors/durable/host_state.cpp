@@ -151,7 +151,7 @@ void host_state::on(step_ended& input) {
 
 void host_state::on(pause_ended&) {
   for (auto at : std::exchange(paused_, {}))
-    output_.steps.emplace_back(at->first, at->second.open->step);
+    send_step(at);
 }
 
 void host_state::on(barrier_ended& input) {
@@ -231,11 +231,17 @@ void host_state::begin_round(place at) {
     return end_round(at, failed);
   open_bytes_ += open.step.size();
   if (!open.step.empty())
-    output_.steps.emplace_back(actor, open.step);
+    send_step(at);
   else if (open.has_read)
     output_.readers.push_back(actor);
   else
     end_round(at, std::nullopt);
+}
+
+void host_state::send_step(place at) {
+  output_.steps.emplace_back(at->first, at->second.open->step);
+  if (at->second.open->is_removal)
+    output_.removals.insert(at->first);
 }
 
 /// A host that has crashed in this term may have left a step, which changes the actor behind this host's back.

@@ -59,6 +59,7 @@ struct effect_order {
 struct host_output {
   std::vector<std::pair<task_id, failure_or<bytes>>> answers;
   std::vector<std::pair<durable_id, bytes>> steps;
+  std::set<durable_id> removals;   ///< Actors in `steps` with a step that may use the disk reserve.
   std::vector<durable_id> readers; ///< Actors that wait for a read barrier, which must begin now.
   std::vector<pull> pulls;
   std::vector<hint> hints;
@@ -114,6 +115,7 @@ private:
   void take_hint(task_id task, const hint& told);
   open_pull& want_pull(const actor_pair& between);
   void begin_pull(const actor_pair& between);
+  void send_step(place at);
   void begin_round(place at);
   void confirm_read(place at);
   void repeat_round(place at, const failure& why);

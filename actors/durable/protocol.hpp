@@ -160,7 +160,20 @@ using host_task = std::variant<batch, hint, due_rows, mend, effect_result>;
 /// Payload of a `query`. `bytes`: a question of inspection.hpp.
 using store_question = std::variant<pull, bytes>;
 
+/// Payload of a host's query to its own replica. The response is a `partition_time`.
+inline constexpr std::string_view time_query = "time";
+
+struct partition_time {
+  time_span steady = {};     ///< Reading of the partition's stopwatch.
+  std::uint32_t version = 1; ///< Version of the rules.
+};
+KOMMANDER_FIELDS(partition_time, steady, version)
+
 // -- steps ------------------------------------------------------------------------------------------------------------
+
+/// Entry types of steps, which replicas treat alike. A removal frees space, so it may use the disk reserve. The host derives the type
+/// from the stored rows, and only hosts and administrators can propose.
+inline constexpr const char *step_type = "step", *removal_type = "removal";
 
 struct row_change {
   std::string name;

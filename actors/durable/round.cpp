@@ -45,6 +45,7 @@ public:
   }
 
   round_outcome run(std::deque<actor_input>& inputs) {
+    auto state_before = record_.state;
     while (outcome_.taken < inputs.size() && !is_full())
       std::visit([this](auto& input) { take(input); }, inputs[outcome_.taken++]);
     if (rows_.size() != 0 || is_record_due_) {
@@ -52,6 +53,7 @@ public:
       if (made_.before != 0) // a version never returns, so even a very slow handler gets its outcome into the log
         made_.deadline = now() + step_life;
       made_.deadline = std::min(made_.deadline, batches_end_);
+      outcome_.is_removal = is_removal(state_before);
       made_.changes = rows_.take_changes();
       around_.counters->note_troubles(made_);
       outcome_.step = encode(made_);
@@ -79,6 +81,13 @@ private:
     auto given = handlers_.run(message, std::move(sender), rejection);
     is_late_ = now() > began_ + round_time_max;
     return given;
+  }
+
+  /// `destroy` always counts, because later steps remove most of its rows.
+  [[nodiscard]] bool is_removal(const std::optional<bytes>& state_before) const {
+    if (state_before && !record_.state)
+      return true;
+    return rows_.frees_space(state_before && record_.state->size() < state_before->size());
   }
 
   void write_record() {
@@ -117,7 +126,7 @@ private:
       batches_end_ = std::min(batches_end_, asked.deadline);
       auto until =
         std::max({receipt.keep_until, asked.deadline, std::min(asked.unknown_until, time + deadline_lead_max)});
-      auto value = encode(batch_receipt{asked.number, until, input.result.answers});
+      auto value = around_.guarded(encode(batch_receipt{asked.number, until, input.result.answers}), until - time);
       if (stored) // its deadline stays, so the index of deadlines changes rarely
         rows_.change({name, value, false, stored->deadline});
       else
@@ -155,8 +164,14 @@ private:
     }
     auto given = admit(asked);
     if (given.code == status::success || given.code == status::refused)
-      rows_.put(name, encode(key_row{digest, given}), now() + around_.code->key_retention);
+      retain_key(name, encode(key_row{digest, given}));
     return given;
+  }
+
+  /// The steady time loses a little at each election. The margin spares all keys a second check because of that.
+  void retain_key(const std::string& name, const bytes& content) {
+    auto retention = around_.code->key_retention;
+    rows_.put(name, around_.guarded(content, retention), now() + retention + retention / 64);
   }
 
   answer admit(const request& asked) {
@@ -283,9 +298,24 @@ private:
   void take(const due_input& input) {
     for (const auto& name : input.content.rows) {
       auto stored = is_full() ? std::nullopt : rows_.get(name);
-      if (stored && stored->deadline && *stored->deadline < now())
+      if (stored && stored->deadline && *stored->deadline < now() && !postpone(name, *stored->value))
         on_due(*parse_name(name), name, *stored->value);
     }
+  }
+
+  /// Moves the deadline of a row to the end of its guard. False: it has no guard, or that has ended.
+  bool postpone(const std::string& name, const bytes& value) {
+    auto [content, guard] = unpack_guarded(value);
+    if (!guard)
+      return false;
+    auto rest = guard->length;
+    if (guard->partition == around_.partition)
+      rest = std::min(rest, guard->until - std::chrono::floor<millis>(around_.time().steady));
+    auto time = now();
+    auto end = std::min(time + rest, guard->date.value_or(millis::max()));
+    if (end > time)
+      rows_.put(name, around_.guarded(content, rest, guard->date), end);
+    return end > time;
   }
 
   void on_due(const row_name& parts, const std::string& name, const bytes& value) {
@@ -296,6 +326,8 @@ private:
         if (auto until = decoded_row<batch_receipt>(name, value).keep_until; now() <= until)
           return rows_.put(name, value, until);
         return rows_.erase(name);
+      case row_kind::key: // without a guard, nothing proves the age of the key
+        return unpack_guarded(value).guard ? rows_.erase(name) : retain_key(name, value);
       case row_kind::inbox: outcome_.later.checks.insert(take_id(rest).value()); return;
       case row_kind::link: return repeat_hint(name, take_id(rest).value(), decoded_row<link_row>(name, value));
       case row_kind::timer:

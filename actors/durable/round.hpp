@@ -59,6 +59,7 @@ struct round_outcome {
   bool has_read = false;     ///< True if a result needs the step, or else a read barrier.
   millis time = {};          ///< The entry of the step is not earlier.
   follow_ups later = {};
+  bool is_removal = false; ///< True if the step destroys the actor, or shrinks its rows.
 };
 
 /// Handles the first inputs, until the step is large. Throws after an error of the disk.

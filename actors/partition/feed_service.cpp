@@ -114,11 +114,13 @@ applied_page feed_service::without_entries(const page_reader& reader) const {
   if (reader.has_advanced())
     return reader.progress();
   if (machine_.halted())
-    return {status::errored, {}, machine_.halted()->reason};
+    return {machine_.error_status(), {}, machine_.halted()->reason};
   if (machine_.hangs())
     return {status::errored, {}, machine_.name() + " does not answer"};
   if (!replica_.known_leader())
     return {status::node_is_not_leader, {}, replica_.name() + " has no known leader"};
+  if (liveness_.suspects(replica_.known_leader())) // a node that cannot send still gets heartbeats, but no commits
+    return {status::node_is_not_leader, {}, replica_.name() + " cannot reach its leader from this node"};
   if (reader.is_at_end(view()))
     return reader.progress();
   const auto& from = reader.asked().from;
@@ -188,7 +190,19 @@ void feed_service::set_alarm() {
   remind_(std::max<time_span>(first - replica_.now(), feed_alarm_min));
 }
 
+/// An isolated node suspects some member at once, but in a large cluster it may take minutes to suspect those of this group. So after
+/// any new suspicion, a quiesced replica with readers checks that it still reaches its group.
+void feed_service::check_isolation() {
+  auto map = replica_.works() && !open_.empty() ? replica_.links.map() : nullptr;
+  auto is_suspected = [this](const auto& member) { return liveness_.suspects(member.id); };
+  auto count = map ? std::ranges::count_if(map->roster.members, is_suspected) : 0;
+  if (count > std::exchange(suspected_, count) && replica_.core().is_quiesced())
+    for (auto peer : replica_.relied_on())
+      replica_.step(peer_suspected_input{peer});
+}
+
 void feed_service::on_alarm() {
+  check_isolation();
   alarm_is_set_ = false;
   renew_hold();
   open_.remove_if([this, now = replica_.now()](const open_read& open) {

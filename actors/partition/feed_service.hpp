@@ -1,4 +1,4 @@
-/// Open reads of feeds. A read waits until the state machine has applied an entry of its keys. It never wakes the partition,
+/// Open reads of feeds. A read waits until the state machine has applied an entry of its keys. It lets the partition quiesce,
 /// and all reads at the same place share one read of the log.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace kommander {
 class feed_service {
 public:
   /// Maximum number of open reads. A further one ends the wait of the oldest, so no caller can keep others out.
-  static constexpr std::size_t reads_max = 4096;
+  static constexpr std::size_t reads_max = 8192;
 
   /// Bytes of new pages after which the other reads wait for the next read of the log.
   static constexpr std::size_t turn_bytes_max = std::size_t{8} << 20;
@@ -29,11 +29,12 @@ public:
 
   /// `remind` calls `on_alarm` after a time.
   feed_service(local_replica& replica, const machine_driver& machine, log_compactor& compactor,
-               const wal_reader& reader, std::function<void(time_span)> remind)
+               const wal_reader& reader, const awake_partitions& liveness, std::function<void(time_span)> remind)
     : replica_{replica},
       machine_{machine},
       compactor_{compactor},
       reader_{reader},
+      liveness_{liveness},
       remind_{std::move(remind)} {}
 
   void handle(const read_applied& request, responder<applied_page> to);
@@ -70,6 +71,7 @@ private:
   void answer(const open_read& open, applied_page page);
   void hold(log_index next);
   void renew_hold();
+  void check_isolation();
   void read_log();
   void set_alarm();
   [[nodiscard]] time_point finish_at() const;
@@ -78,6 +80,7 @@ private:
   const machine_driver& machine_;
   log_compactor& compactor_;
   const wal_reader& reader_;
+  const awake_partitions& liveness_;
   std::function<void(time_span)> remind_;
   std::list<open_read> open_;            ///< In the order in which they get a read of the log.
   log_index served_;                     ///< Last handled entry at the last `serve`.
@@ -88,6 +91,7 @@ private:
   log_index held_;      ///< First entry that the log keeps for feeds. 0: none.
   log_index held_next_; ///< The same for the reads since the last renewal.
   time_point renew_at_{};
+  std::ptrdiff_t suspected_ = 0; ///< Number of suspected members at the last alarm with open reads.
   bool reads_log_ = false;
   bool alarm_is_set_ = false;
 };

@@ -42,7 +42,8 @@ public:
         machine_.halt_or_fail(halt_cause::doubted,
                               machine_.name() + " did not report its durable index: " + machine_.text_of(why));
     };
-    machine_.ask<durable_state>(machine_.handles.full, get_durable_index{replica_.id, cluster_}, told, refused);
+    machine_.ask<durable_state>(machine_.handles.full, get_durable_index{replica_.id, cluster_, disk_.reserve_bytes},
+                                told, refused);
   }
 
   /// After a recovery, the log continues behind the state machine's entries, as after a snapshot. So later replicas get these
@@ -66,6 +67,8 @@ private:
   /// `delivered`: last entry that the state machine had received before the start, as far as the log shows.
   void on_durable_state(const durable_state& reply, log_index delivered) {
     const auto& core = replica_.core();
+    if (machine_.has_lost_state())
+      return;
     if (reply.index && is_foreign(reply.cluster))
       return replica_.fail("the state machine has data of cluster " + cluster_text(reply.cluster) + " for "
                            + replica_.name() + ", but this node belongs to cluster " + cluster_text(cluster_)
@@ -80,6 +83,9 @@ private:
       return replica_.fail(std::move(reason));
     auto kept = compactor_.plan.kept();
     auto needed = std::min(kept, delivered);
+    if (durable < needed && machine_.handles.store && !machine_.state().lacks()
+        && !core.configurations().current().is_only_voter(core.options().self))
+      return machine_.begin_rebuild();
     if (!replica_.id && durable < std::max(machine_.state().lacks(), needed))
       return machine_.halt_for_lack();
     if (durable < needed && !restarts_for_reseed_)

@@ -85,6 +85,7 @@ public:
       [this](const snapshot_turn&) { replica_.flush_soon(); }, // each flush continues the exports
       [this](const end_copy& x) { copies_.handle(x); },
       [this](const copy_log& x) { return serve<log_part>(copies_, x); },
+      [this](const retain_for_client& x) { return serve<operation_result>(compactor_, x); },
       [this](const read_applied& x) { return serve<applied_page>(feeds_, x); },
       [this](const finish_feeds& x) { return serve<operation_result>(feeds_, x); },
       [this](const feed_turn&) { feeds_.on_alarm(); },
@@ -138,7 +139,7 @@ private:
     for (const auto& message : received.messages) {
       auto rejected = core_.unknown_senders_rejected();
       if (const auto* vote = std::get_if<vote_reply>(&message.body))
-        reports_.note_vote(message.from, *vote);
+        reports_.note_vote(message.from, message.term, *vote);
       if (std::holds_alternative<snapshot_reply>(message.body))
         replica_.step(snapshot_time_input{replica_.now()});
       replica_.step(message);
@@ -195,6 +196,7 @@ private:
   }
 
   void on_disk_worsened() {
+    machine_.check_store();
     proposals_.on_disk_worsened();
     compactor_.choose_history(); // a quiesced partition gets no ticks
     compactor_.compact();
@@ -207,6 +209,8 @@ private:
   }
 
   void on_tick() {
+    if (replica_.works() && core_.is_leader() && !core_.is_ready() && machine_.settled() > core_.applied_index())
+      after_delivery(); // it has waited for the clock
     replica_.tick();
     if (!replica_.works()) {
       if (called_at_ && replica_.now() - *called_at_ >= parts_.options.heartbeat_interval)
@@ -236,6 +240,7 @@ private:
   // -- output -----------------------------------------------------------------------------------------------------
 
   void on_flush() {
+    proposals_.admit_deferred();
     replica_.flush_came();
     if (replica_.works())
       flush();
@@ -389,6 +394,8 @@ private:
 
   void on_halt() override {
     snapshots_.on_halt();
+    if (machine_.has_lost_state())
+      copies_.fail_state_copies(machine_.halt_error());
     report();
     after_delivery();
   }
@@ -397,6 +404,7 @@ private:
   void after_delivery() override {
     if (!machine_.check_version(machine_.state().machine_version()))
       return;
+    machine_.report_complete();
     machine_.check_skips();
     moves_.check_refused_import();
     if (!replica_.works())
@@ -404,7 +412,9 @@ private:
     moves_.settle_pending();
     snapshots_.continue_exports();
     moves_.continue_exports();
-    if (auto handled = machine_.settled(); handled > core_.applied_index()) {
+    // A new leader becomes ready with this input, and would then issue tickets with an outdated time.
+    auto awaits_clock = core_.is_leader() && !core_.is_ready() && reports_.awaits_clock();
+    if (auto handled = machine_.settled(); !awaits_clock && handled > core_.applied_index()) {
       auto waiting = core_.waiting_proposals();
       replica_.step(applied_input{handled});
       replica_.batcher.answering(waiting - core_.waiting_proposals());
@@ -442,7 +452,7 @@ private:
 
   bool may_quiesce() {
     return core_.is_quiesced() && !core_.has_output() && core_.applied_index() == core_.commit_index()
-           && core_.next_deadline() == time_point::max() && !machine_.hangs()
+           && core_.next_deadline() == time_point::max() && !machine_.hangs() && !machine_.needs_reseed()
            && (machine_.halted() ? !core_.is_leader() : !machine_.silent_for()) && compactor_.rests()
            && !writes_.is_writing() && writes_.disk().is_calm()
            && proposals_.next_expiry() != std::chrono::milliseconds{0} && proposals_.due_version() == 0;
@@ -517,6 +527,7 @@ private:
 
   void fail_callers(status code, const std::string& reason) {
     reseed_.answer_all(code, reason);
+    proposals_.fail_deferred(code, reason);
     replies_.fail_all(code, reason);
     copies_.fail_all(code, reason);
     feeds_.fail_all(code, reason);
@@ -557,7 +568,9 @@ private:
   replies replies_{replica_, machine_, parts_};
   read_service reads_{replica_, machine_, replies_};
   range_mover moves_{replica_, machine_, replies_};
-  proposal_admission proposals_{replica_, machine_, replies_, moves_, parts_};
+  proposal_admission proposals_{
+    replica_, machine_, replies_,
+    moves_,   parts_,   [this](std::chrono::milliseconds wait) { delayed_send(this, wait, flush_output{}); }};
   group_changes group_{replica_, replies_, moves_, *parts_.sleep, [this] { return describe().peers; }};
   reseeding reseed_{replica_, machine_, replies_, parts_};
   replica_watch watch_;
@@ -570,7 +583,7 @@ private:
     replica_, *this, machine_, compactor_, copies_, exports_, watch_, parts_, [this](time_span pause) {
       delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), snapshot_turn{});
     }};
-  feed_service feeds_{replica_, machine_, compactor_, parts_.reader, [this](time_span pause) {
+  feed_service feeds_{replica_, machine_, compactor_, parts_.reader, *parts_.sleep, [this](time_span pause) {
                         delayed_send(this, std::chrono::ceil<std::chrono::milliseconds>(pause), feed_turn{});
                       }};
   replica_reports reports_{replica_, machine_, parts_};

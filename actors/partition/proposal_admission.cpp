@@ -31,6 +31,14 @@ bool closes_session(const propose& request) {
   return request.payloads.empty() && request.client && request.type == close_session_type;
 }
 
+/// A manual proposal never qualifies: it takes space until its decision, which may not come.
+bool may_use_reserve(const propose& request, const reserve_filter& filter) try {
+  return request.auto_commit && filter
+         && std::ranges::all_of(request.payloads, [&](const bytes& payload) { return filter(request.type, payload); });
+} catch (...) {
+  return false;
+}
+
 /// Collects the results of one `propose_batch`.
 struct open_batch {
   responder<propose_batch_result> to;
@@ -79,9 +87,11 @@ void proposal_admission::admit(propose& request, responder<propose_result> to, b
     counters_.count_proposal(early->code, cost.entries);
     return to(std::move(*early));
   }
-  if (request.not_before.time != 0
-      && !refuse_time(request.not_before)) // a repetition passes `answer_early` with any time
-    replica_.ticket_clock.observe(request.not_before, replica_.now());
+  // The entries of a batch keep their order, even if the clock passes their time between two of them. A retry of a
+  // committed proposal gets here with any time.
+  if (auto wait = wait_for(request.not_before);
+      wait <= not_before_wait_max && (wait.count() > 0 || deferred_.contains(request.not_before)))
+    return defer(request, std::move(to));
   auto ticket = issue_ticket();
   auto decide_within = std::min(request.decide_within, decide_within_max);
   auto decide_before = decide_within.count() == 0 ? 0 : microseconds_of(replica_.steady_time() + decide_within);
@@ -222,6 +232,49 @@ void proposal_admission::decline(queue_cost cost) {
   budget_.give_back(cost);
 }
 
+// -- proposals that wait for the clock ------------------------------------------------------------------------------
+
+/// Only a ready leader judges the time: the clock of any other replica may lag, and its core rejects the proposal anyway.
+std::chrono::milliseconds proposal_admission::wait_for(const hlc_timestamp& not_before) const {
+  if (not_before.time == 0 || !replica_.core().is_ready())
+    return {};
+  auto present = replica_.ticket_clock.milliseconds(replica_.now());
+  auto has_passed = not_before.milliseconds() < present || not_before.time <= issue_ticket().time;
+  return std::chrono::milliseconds(has_passed ? 0 : not_before.milliseconds() + 1 - present);
+}
+
+/// Deferred proposals keep their charge, so they must leave room for all others.
+void proposal_admission::defer(propose& request, responder<propose_result> to) {
+  auto taken = budget_.budget().taken();
+  if (queue_cost twice{2 * taken.entries, 2 * taken.bytes}; budget_.budget().limited(twice) != twice) {
+    decline(cost_of(request));
+    counters_.count_proposal(status::proposal_queue_full, cost_of(request).entries);
+    return to(refusal(
+      status::proposal_queue_full,
+      "not_before is " + std::to_string(wait_for(request.not_before).count())
+        + " ms ahead, but no proposal may wait while half of the node's queue is in use; retry after that time"));
+  }
+  auto time = request.not_before;
+  if (!deferred_.contains(time))
+    set_timer_(wait_for(time));
+  deferred_.emplace(time, deferred_proposal{std::move(request), std::move(to)});
+}
+
+void proposal_admission::admit_deferred() {
+  while (!deferred_.empty() && wait_for(deferred_.begin()->first).count() == 0) {
+    auto next = std::move(deferred_.extract(deferred_.begin()).mapped());
+    next.request.not_before = {};
+    admit(next.request, std::move(next.to), false);
+  }
+}
+
+void proposal_admission::fail_deferred(status code, const std::string& reason) {
+  for (auto& [time, each] : std::exchange(deferred_, {})) {
+    budget_.give_back(cost_of(each.request));
+    each.to(refusal(code, reason));
+  }
+}
+
 // -- undecided proposals --------------------------------------------------------------------------------------------
 
 void proposal_admission::expire_tickets() {
@@ -328,7 +381,7 @@ std::optional<propose_result> proposal_admission::answer_early(const propose& re
   if (auto moved = moves_.owner().refusal(request.key.hash(), request.expected_generation))
     return refusal(status::partition_moved, replica_.explain_moved(*moved, request.key.hash()));
   if (known.what == session_table::knowledge::done) { // the log answers it; a refusal would deny the first attempt
-    auto full = refuse_without_room();
+    auto full = refuse_without_room(request);
     return full ? std::optional{refusal(status::pending, "the request is committed, but " + full->reason)}
                 : std::nullopt;
   }
@@ -340,7 +393,7 @@ std::optional<propose_result> proposal_admission::answer_early(const propose& re
     expired.first_sequence = state.sessions().first_sequence(state.milliseconds());
     return expired;
   }
-  if (auto refused = refuse_without_room())
+  if (auto refused = refuse_without_room(request))
     return refused;
   if (auto refused = may_refuse ? replies_.refuse_overload() : std::nullopt)
     return refused;
@@ -442,7 +495,10 @@ std::optional<propose_result> proposal_admission::refuse_payloads(const propose&
 }
 
 std::optional<failure> proposal_admission::refuse_time(const hlc_timestamp& time) const {
-  return time.time == 0 ? std::nullopt : replica_.ticket_clock.refuse(time, wall_milliseconds(), replica_.now());
+  if (wait_for(time) <= not_before_wait_max)
+    return std::nullopt;
+  return replica_.ticket_clock.too_far_ahead(
+    time, replica_.now(), "and a proposal waits at most " + std::to_string(not_before_wait_max.count()) + " ms");
 }
 
 /// Limits the undecided proposals, because every replica keeps them in memory.
@@ -475,9 +531,9 @@ room_verdict proposal_admission::judge_room() const {
                           last_tick_ - core.options().start_election_timeout);
 }
 
-std::optional<propose_result> proposal_admission::refuse_without_room() const {
+std::optional<propose_result> proposal_admission::refuse_without_room(const propose& request) const {
   auto found = judge_room();
-  if (found.full.empty())
+  if (found.full.empty() || may_use_reserve(request, machine_.handles.may_use_reserve))
     return std::nullopt;
   auto reason =
     replica_.name() + " takes no proposals, because the disk is full on " + replica_.links.short_names(found.full);
@@ -485,7 +541,8 @@ std::optional<propose_result> proposal_admission::refuse_without_room() const {
     return refusal(status::transfer_in_progress, reason + "; a node with room takes over, so repeat the request");
   if (auto own = disk_.facts().shortage; !own.empty())
     reason += ": " + own;
-  return refusal(status::disk_full, reason + ". Free space or enlarge the disks, then repeat the request");
+  return refusal(status::disk_full, reason + (machine_.handles.may_use_reserve ? ". Deletions still work" : "")
+                                      + ". Free space or enlarge the disks, then repeat the request");
 }
 
 /// Wakes a leader, so that it learns the state of the other disks. Disks of the same size fill at the same time.

@@ -2,6 +2,8 @@
 /// proposals that were not decided in time, and hands over if its disk is full.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <vector>
 
 #include "actors/partition/range_mover.hpp"
@@ -11,8 +13,9 @@ namespace kommander {
 
 class proposal_admission {
 public:
+  /// `set_timer` must cause a call of `admit_deferred` after the given time.
   proposal_admission(local_replica& replica, machine_driver& machine, replies& callers, const range_mover& moves,
-                     const partition_parts& parts)
+                     const partition_parts& parts, std::function<void(std::chrono::milliseconds)> set_timer)
     : replica_{replica},
       machine_{machine},
       replies_{callers},
@@ -20,7 +23,8 @@ public:
       limits_{parts},
       budget_{*parts.proposals},
       counters_{*parts.counters},
-      disk_{*parts.disk} {}
+      disk_{*parts.disk},
+      set_timer_{std::move(set_timer)} {}
 
   void handle(propose& request, responder<propose_result> to);
   void handle(propose_batch& request, responder<propose_batch_result> to);
@@ -33,6 +37,10 @@ public:
 
   /// Returns the charge of a request that this replica does not propose.
   void decline(queue_cost cost);
+
+  /// Admits the deferred proposals whose `not_before` has passed.
+  void admit_deferred();
+  void fail_deferred(status code, const std::string& reason);
 
   [[nodiscard]] pending_tickets list_tickets() const;
 
@@ -53,13 +61,20 @@ public:
   void on_disk_worsened();
 
 private:
+  struct deferred_proposal {
+    propose request;
+    responder<propose_result> to;
+  };
+
   /// `may_refuse`: true if overload may refuse the proposal.
   void admit(propose& request, responder<propose_result> to, bool may_refuse);
+  void defer(propose& request, responder<propose_result> to);
   void append(std::vector<proposed_entry> entries, replies::caller to, queue_cost cost);
   void decide(const commit_proposal& request, verdict decision, responder<propose_result> to);
   void roll_back_overdue(const std::vector<hlc_timestamp>& tickets);
   [[nodiscard]] bool is_overdue(const ticket_table::undecided& open) const;
   [[nodiscard]] std::chrono::milliseconds time_left(std::uint64_t deadline) const;
+  [[nodiscard]] std::chrono::milliseconds wait_for(const hlc_timestamp& not_before) const;
   [[nodiscard]] std::optional<failure> refuse_time(const hlc_timestamp& time) const;
   [[nodiscard]] hlc_timestamp issue_ticket() const;
   [[nodiscard]] std::optional<propose_result> answer_early(const propose& request, bool may_refuse) const;
@@ -70,7 +85,7 @@ private:
   [[nodiscard]] std::optional<propose_result> refuse_content(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> refuse_payloads(const propose& request) const;
   [[nodiscard]] std::optional<propose_result> refuse_undecided() const;
-  [[nodiscard]] std::optional<propose_result> refuse_without_room() const;
+  [[nodiscard]] std::optional<propose_result> refuse_without_room(const propose& request) const;
   [[nodiscard]] propose_result refusal(status code, std::string reason) const;
   [[nodiscard]] room_verdict judge_room() const;
   void wake_without_room();
@@ -83,8 +98,10 @@ private:
   budget_share& budget_;
   node_counters& counters_;
   const disk_state& disk_;
-  bool expiring_ = false; ///< True while a proposal rolls back expired tickets.
-  bool raising_ = false;  ///< True while a proposal raises the version.
+  std::function<void(std::chrono::milliseconds)> set_timer_;
+  std::multimap<hlc_timestamp, deferred_proposal> deferred_; ///< By `not_before`.
+  bool expiring_ = false;                                    ///< True while a proposal rolls back expired tickets.
+  bool raising_ = false;                                     ///< True while a proposal raises the version.
   time_point last_tick_{};
   time_point room_handover_{}; ///< Earliest time of a transfer because of a full disk.
 };

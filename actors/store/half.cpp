@@ -4,10 +4,10 @@ namespace kommander::row_storage {
 
 namespace {
 
-row_body intact_body(std::string record) {
+row_body intact_body(const database& db, std::string record) {
   auto body = parse_body(bytes{std::move(record)});
   if (!body)
-    throw_damaged("row");
+    db.fail("it has a damaged row");
   return *std::move(body);
 }
 
@@ -15,20 +15,22 @@ row_body intact_body(std::string record) {
 
 std::optional<row_body> half::body_at(std::string_view place) const {
   auto record = db.get(joined(prefix, table::rows, place));
-  return record ? std::optional{intact_body(*std::move(record))} : std::nullopt;
+  return record ? std::optional{intact_body(db, *std::move(record))} : std::nullopt;
 }
 
 std::optional<std::string> half::walk(std::string_view first, std::string_view end, const record_visitor& visit,
                                       const rocksdb::ReadOptions& options) const {
   auto pass = [&](std::string_view key, std::string_view record) { return visit(key.substr(prefix.size()), record); };
-  auto next = db.walk(joined(prefix, first), joined(prefix, end), pass, options);
+  auto is_copy = options.snapshot != nullptr || !options.fill_cache; // it passes each key once, and relies on no cache
+  auto next = is_copy ? db.walk(joined(prefix, first), joined(prefix, end), pass, options)
+                      : db.scan(joined(prefix, first), joined(prefix, end), pass, options.max_skippable_internal_keys);
   return next ? std::optional{next->substr(prefix.size())} : std::nullopt;
 }
 
 void half::walk_rows(std::string_view first, std::string_view end, const body_visitor& visit,
                      const rocksdb::ReadOptions& options) const {
   auto pass = [&](std::string_view key, std::string_view record) {
-    return visit(key.substr(sizeof(table)), intact_body(std::string{record}));
+    return visit(key.substr(sizeof(table)), intact_body(db, std::string{record}));
   };
   walk(joined(table::rows, first), joined(table::rows, end), pass, options);
 }

@@ -2,6 +2,7 @@
 #include "actors/store/store_actor.hpp"
 
 #include <deque>
+#include <set>
 #include <unordered_map>
 
 #include "actors/store/partition_store.hpp"
@@ -36,6 +37,11 @@ constexpr std::size_t job_queries_max = 32;
 
 /// Limits of the pause between two attempts to continue after a full disk.
 constexpr time_span resume_pause_min = std::chrono::milliseconds{100}, resume_pause_max = std::chrono::seconds{2};
+
+std::runtime_error not_rebuilt(partition_id id) {
+  return std::runtime_error{"the store of this node has not rebuilt partition " + to_string(id)
+                            + " yet; ask another node"};
+}
 
 using runner = cafx::typed<job_done(job)>;
 
@@ -118,6 +124,8 @@ public:
     cafx::clean_up_before_monitors(this);
     syncer_ = new_runner();
     alarm_clock_ = system().spawn(ring_later, address());
+    if (own_threads_) // the test kit keeps an idle store without timers
+      plan_scrub(scrub_pass_delay);
     return {
       [this](apply_entries& x) { return answer<applied>(x.partition, x); },
       [this](machine_query& x) { return answer_query(x); },
@@ -131,10 +139,7 @@ public:
       [this](import_range& x) { return answer<import_result>(x.what.target, x); },
       [this](drop_range& x) { return answer<applied>(x.partition, x); },
       [this](find_due& x) { return answer<due_work>(x.partition, x); },
-      [this](const alarm& due) {
-        if (has_alarm_ && due.at == last_alarm_)
-          start_sync();
-      },
+      [this](const alarm& due) { on_alarm(due); },
     };
   }
 
@@ -158,11 +163,34 @@ public:
 private:
   // -- messages -----------------------------------------------------------------------------------------------------
 
+  /// Returns an error unless the store can take the request. A replica that has not opened its partition in a new database
+  /// still assumes the former rows.
+  template <class Request>
+  caf::error admit(partition_id id) {
+    constexpr auto reads =
+      std::is_same_v<
+        Request,
+        machine_query> || std::is_same_v<Request, find_due> || std::is_same_v<Request, export_state> || std::is_same_v<Request, export_range>;
+    const auto& health = *shared_->db.health;
+    if (health.is_stopped())
+      return cafx::exception_answer(std::make_exception_ptr(store_failure{health.describe().failure}));
+    if (reopened_ && std::is_same_v<Request, get_durable_index>)
+      reopened_->insert(id);
+    if ((reopened_ && !reopened_->contains(id)) || (reads && !health.serves(id)))
+      return cafx::exception_answer(std::make_exception_ptr(not_rebuilt(id)));
+    return {};
+  }
+
   /// Moves from `request`. `is_synced`: the answer waits for a sync.
   template <class Answer, class Request>
   caf::typed_response_promise<Answer> answer(partition_id id, Request& request, bool is_synced = false) {
+    auto rejection = admit<Request>(id);
     caf::strong_actor_ptr asker = current_sender(); // a copy, because the promise takes it from the message
     auto promise = make_response_promise<Answer>();
+    if (rejection) {
+      promise.deliver(std::move(rejection));
+      return promise;
+    }
     auto found = std::make_shared<std::optional<Answer>>();
     auto run = [found, is_synced, asked = std::move(request)](partition_store& rows) {
       if (!*found)
@@ -195,7 +223,8 @@ private:
 
   template <class Request>
   void pass_on(const Request& request) {
-    add(request.partition, {work_of([request](partition_store& rows) { rows.handle(request); })});
+    if (!admit<Request>(request.partition))
+      add(request.partition, {work_of([request](partition_store& rows) { rows.handle(request); })});
   }
 
   static std::shared_ptr<partition_work> work_of(std::function<void(partition_store&)> run) {
@@ -237,11 +266,13 @@ private:
       works.push_back(each.work);
     }
     auto count = works.size();
-    auto run = [rows = own.rows, works = std::move(works)] {
+    auto run = [&db = shared_->db, rows = own.rows, works = std::move(works)] {
       for (const auto& each : works)
         each->outcome.take([&] {
-          rows->load();
-          each->run(*rows);
+          db.guarded([&] {
+            rows->load();
+            each->run(*rows);
+          });
         });
     };
     request(free, caf::infinite, job{std::move(run)})
@@ -283,6 +314,49 @@ private:
       lanes_.erase(id);
   }
 
+  // -- chores -------------------------------------------------------------------------------------------------------
+
+  void on_alarm(const alarm& due) {
+    if (due.what == chore::scrub) {
+      auto delay = std::make_shared<time_span>(scrub_pass_delay);
+      run_chore([delay](database& db) { *delay = db.scrub(); }, [this, delay](bool) { plan_scrub(*delay); });
+    } else if (due.what == chore::replace_database) {
+      replace_database();
+    } else if (due.what == chore::remove_failed_files) {
+      run_chore(&database::remove_failed_files, [](bool) {}); // after an error, the next start tries again
+    } else if (has_alarm_ && due.at == last_alarm_) {
+      start_sync();
+    }
+  }
+
+  /// The syncer runs one chore at a time. `then` learns whether the work has lacked space.
+  void run_chore(std::function<void(database&)> work, std::function<void(bool)> then) {
+    auto outcome = std::make_shared<work_outcome>();
+    request(syncer_, caf::infinite,
+            job{[outcome, work, shared = shared_] { outcome->take([&] { work(shared->db); }); }})
+      .then([outcome, then](job_done) { then(outcome->waits); }, [this](const caf::error& why) { quit(why); });
+  }
+
+  void plan_scrub(time_span delay) {
+    send(alarm_clock_, set_alarm{delay, {{}, chore::scrub}});
+  }
+
+  /// A stopped store admits no tasks, so its lanes become idle. The node retries until then.
+  void replace_database() {
+    if (is_replacing_ || !shared_->db.health->is_stopped()
+        || std::ranges::any_of(lanes_, [](const auto& each) { return each.second.is_active; }))
+      return;
+    is_replacing_ = true;
+    reopened_.emplace();
+    for (const auto& [id, each] : lanes_)
+      shared_->partitions->close(id);
+    auto replace = [old = std::make_shared<decltype(lanes_)>(std::exchange(lanes_, {}))](database& db) {
+      old->clear(); // releases the snapshots of exports, which may block
+      db.replace();
+    };
+    run_chore(std::move(replace), [this](bool) { is_replacing_ = false; });
+  }
+
   // -- syncs and a full disk ----------------------------------------------------------------------------------------
 
   void wait_for_space(partition_id id, caf::error why) {
@@ -298,7 +372,7 @@ private:
 
   void plan_sync() {
     auto delay = must_resume_ || !short_of_space_.empty() ? resume_pause_ : shared_->db.sync_delay();
-    if (is_syncing_ || !delay)
+    if (is_syncing_ || !delay || (shared_->db.health->is_stopped() && short_of_space_.empty()))
       return;
     if (*delay == time_span{})
       return start_sync();
@@ -312,9 +386,7 @@ private:
   void start_sync() {
     has_alarm_ = false;
     is_syncing_ = true;
-    auto outcome = std::make_shared<work_outcome>();
-    request(syncer_, caf::infinite, job{[outcome, shared = shared_] { outcome->take([&] { shared->db.sync(); }); }})
-      .then([this, outcome](job_done) { end_sync(outcome->waits); }, [this](const caf::error& why) { quit(why); });
+    run_chore(&database::sync, [this](bool still_lacks) { end_sync(still_lacks); });
   }
 
   /// After a failure of the disk, the tasks continue as well, and get its error.
@@ -342,6 +414,8 @@ private:
   std::vector<runner> idle_;
   runner syncer_;
   alarm_clock alarm_clock_;
+  std::optional<std::set<partition_id>> reopened_; ///< Partitions opened in a new database. Unset: it is the first one.
+  bool is_replacing_ = false;
   bool is_syncing_ = false;
   bool must_resume_ = false; ///< True if the last sync has found no space.
   time_span resume_pause_ = resume_pause_min;
@@ -370,11 +444,15 @@ public:
   std::weak_ptr<row_storage::shared_store> rows = {}; ///< Weak, because the actor decides when the database closes.
   std::shared_ptr<row_storage::open_partitions> partitions = {};
   bool has_dates = false; ///< As `store_rules::deadlines_are_dates`.
+  std::shared_ptr<detail::store_health> health = {};
+  reserve_filter may_use_reserve = {};
 };
 
 row_store::operator machine_handle() const {
   machine_handle machine{machine_handle{shared_->actor}, shared_->version};
   machine.name = shared_->name;
+  machine.store = shared_->health;
+  machine.may_use_reserve = shared_->may_use_reserve;
   return machine;
 }
 
@@ -396,7 +474,11 @@ void row_store::read(partition_id partition, const request_key& key,
   if (!open)
     throw std::runtime_error{"the store has closed, because its actor has ended; open it again"};
   row_storage::without_counters faster;
-  shared_->partitions->read(open->db, partition, key.hash(), reader);
+  open->db.guarded([&] {
+    if (!shared_->health->serves(partition))
+      throw row_storage::not_rebuilt(partition);
+    shared_->partitions->read(open->db, partition, key.hash(), reader);
+  });
 }
 
 row_counts row_store::counts(partition_id partition) const {
@@ -417,14 +499,22 @@ failure_or<row_store> open_store(caf::actor_system& system, const store_options&
     return refusal(status::invalid_argument, "the rules have no apply; set it");
   row_store::implementation made{{}, rules.name, rules.version, static_cast<bool>(rules.on_deadline)};
   made.has_dates = rules.deadlines_are_dates;
+  made.may_use_reserve = rules.may_use_reserve;
   try {
     auto shared = std::make_shared<row_storage::shared_store>(options, std::move(rules));
     made.rows = shared;
     made.partitions = shared->partitions;
+    made.health = shared->db.health;
     made.actor = system.spawn<row_storage::store_impl>(std::move(shared), options.own_threads);
   } catch (const std::exception& why) {
     return refusal(status::storage_failed, why.what());
   }
+  auto order = [store = made.actor.address()](row_storage::chore what) {
+    if (auto alive = caf::actor_cast<row_storage::store_actor>(store))
+      caf::anon_send(alive, row_storage::alarm{{}, what});
+  };
+  made.health->replace_database = [order] { order(row_storage::chore::replace_database); };
+  made.health->remove_failed_files = [order] { order(row_storage::chore::remove_failed_files); };
   return row_store{std::make_shared<row_store::implementation>(std::move(made))};
 }
 

@@ -227,6 +227,8 @@ machine_handle record(caf::actor_system& system, std::shared_ptr<Lines> to, cons
   else
     result = system.spawn(recorder<state_machine, Lines>, std::move(to), inner.plain);
   result.version = inner.version;
+  result.may_use_reserve = inner.may_use_reserve;
+  result.store = inner.store;
   return result;
 }
 

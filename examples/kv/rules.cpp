@@ -334,6 +334,25 @@ kommander::propose end_due_rows(const std::vector<row>& due, const key_rows& row
   return {.type = entry_type, .payloads = std::move(payloads)};
 }
 
+/// An idempotency key adds a row, so the transaction must then be certain to remove one.
+bool only_removes(const transaction& work) {
+  auto is_removed = [&](const expectation& each) {
+    return each.changed && std::ranges::count(work.changes, each.key, &change::key) > 0;
+  };
+  return check(work) && !work.changes.empty()
+         && std::ranges::none_of(work.changes, [](const change& each) { return each.value.has_value(); })
+         && (work.idempotency_key.empty() || std::ranges::any_of(work.expected, is_removed));
+}
+
+/// Renewals qualify too: leases expire on a full disk, so their holders would otherwise lose their keys.
+bool may_use_reserve(std::string_view type, const bytes& payload) {
+  auto wanted = kommander::decode<command>(payload);
+  if (type != entry_type || !wanted)
+    return false;
+  const auto* work = std::get_if<transaction>(&*wanted);
+  return work != nullptr ? only_removes(*work) : !std::holds_alternative<grant_lease>(*wanted);
+}
+
 // -- queries ----------------------------------------------------------------------------------------------------------
 
 item item_of(std::string key, key_row stored) {
@@ -445,7 +464,11 @@ bytes answer_query(const kommander::machine_query& asked, const kommander::parti
 } // namespace ruling
 
 kommander::store_rules rules() {
-  return {"kv", 1, ruling::apply_entry, ruling::answer_query, ruling::end_due_rows};
+  return {.name = "kv",
+          .apply = ruling::apply_entry,
+          .query = ruling::answer_query,
+          .on_deadline = ruling::end_due_rows,
+          .may_use_reserve = ruling::may_use_reserve};
 }
 
 std::vector<event> events_of(const kommander::entry& applied) {

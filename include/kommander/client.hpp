@@ -131,7 +131,7 @@ struct follow_options {
   request_key key = {}; ///< If set: only the entries with the hash of this key.
   hash_range keys = {}; ///< Only the entries with a key hash in this range. Default: all, also those without a key.
   bytes position = {};  ///< If set, instead of the fields above: continue after this `followed_entries::position`.
-  std::chrono::milliseconds timeout{60'000}; ///< Time without a working replica that ends the feed, 1 ms to 24 h.
+  std::chrono::milliseconds timeout{10'000}; ///< Time without a working replica that ends the feed, 1 ms to 24 h.
 };
 
 /// Entries as the state machine has applied them. Those of one key come once and in order, also through splits and merges.

@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <exception>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -122,6 +124,9 @@ using state_machine = cafx::typed<applied(apply_entries), machine_answer(machine
 struct get_durable_index {
   partition_id partition;    ///< Partition that starts on this node.
   std::uint64_t cluster = 0; ///< Random id of the cluster. 0: not known yet.
+  /// The node's `disk_reserve_bytes`, of which at most a tenth of a disk applies. A machine that frees deleted data lazily should
+  /// hurry as its free space approaches the reserve. 0: no reserve.
+  std::uint64_t disk_reserve_bytes = 0;
 };
 
 /// Durable state of the machine.
@@ -268,6 +273,15 @@ struct drop_range {
 using divisible_state_machine =
   cafx::extended<full_state_machine, state_chunk(export_range), import_result(import_range), applied(drop_range)>;
 
+/// Returns true if an entry may use the disk reserve, because it removes data or at least adds none. While disks are full, the leader
+/// accepts only such proposals. Judge by what the entry will do, never by a label that a caller can put on any write. The function
+/// runs on the leader's thread for several partitions at a time, and must not block. An exception counts as false.
+using reserve_filter = std::function<bool(std::string_view type, const bytes& payload)>;
+
+namespace detail {
+class store_health;
+} // namespace detail
+
 /// Handle of any state machine. It detects the interface from the type of the actor handle, which may have further
 /// messages of the application. A handle with only a part of an interface does not compile.
 struct machine_handle {
@@ -324,6 +338,9 @@ struct machine_handle {
   /// Name of the application's rules, up to 64 bytes; the same for all machines of a node. Nodes with different names refuse
   /// each other. A log and its backups stay with their first name, also if that is empty.
   std::string name = {};
+  /// Lets the node notice that a `row_store` has failed, and rebuild it. A machine that wraps a store copies it. Null: no store.
+  std::shared_ptr<detail::store_health> store = {};
+  reserve_filter may_use_reserve = {}; ///< Selects the entries that a full disk still accepts. Empty: none.
 
 private:
   template <class Handle, class... Requests>

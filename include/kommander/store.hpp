@@ -132,6 +132,8 @@ struct store_rules {
   /// True if each `row::deadline` is a date: the time since 1970 by the clock of `entry::time`. That clock also counts the time
   /// without a running node, but it may jump ahead. False suits leases, which must never end early.
   bool deadlines_are_dates = false;
+  /// Selects the entries that a full disk still accepts. Include those of `on_deadline`, or due rows stay. Empty: none.
+  reserve_filter may_use_reserve = {};
 };
 
 /// Options of `open_store`.
@@ -162,7 +164,8 @@ public:
   /// Calls `reader` with this replica's rows of one key, on the caller's thread, and blocks for the disk. No entry waits for it. Each
   /// function of `rows` sees all applied entries, also those that arrive meanwhile. The rows are only valid while the partition owns the
   /// key, and a former leader may see anything. So a worker shows its result only after a proposal or a read barrier through its fence.
-  /// Throws if the partition is not open, if a snapshot replaces it meanwhile, or after an error of the disk. A full disk is no error.
+  /// Throws if the partition is not open, if a snapshot replaces it meanwhile, or from a failure of the store until the
+  /// partition is rebuilt, even if `reader` catches the error. A full disk is no error.
   void read(partition_id partition, const request_key& key,
             const std::function<void(const key_rows& rows)>& reader) const;
 
@@ -174,7 +177,8 @@ private:
   std::shared_ptr<implementation> shared_;
 };
 
-/// Opens or creates a store. It closes after its last handle and its node. An error names the folder and the cause.
+/// Opens or creates a store. It closes after its last handle and its node. An error names the directory and the cause.
+/// If the store is damaged or belongs to other rules, the error leaves its files unchanged.
 /// It blocks. If a store of this process still has the folder, it waits up to 10 s for that one to close.
 KOMMANDER_NEEDS_ROCKSDB
 failure_or<row_store> open_store(caf::actor_system& system, const store_options& options, store_rules rules);

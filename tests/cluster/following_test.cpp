@@ -387,15 +387,15 @@ CAF_TEST(open reads of feeds are limited and keep no feed out) {
         x.node(1), read_applied{.from = {cursor_stage::reading, one, after_all - 1}, .turn = turn}));
     x.scheduler.run_for(100ms);
   };
-  flood(4200, 0);
-  CAF_CHECK_EQUAL(waiting(), 4096);
+  flood(8300, 0);
+  CAF_CHECK_EQUAL(waiting(), 8192);
   flood(400, 1);
-  CAF_CHECK_EQUAL(waiting(), 4096 + 192);
+  CAF_CHECK_EQUAL(waiting(), 8192 + 192);
   test_feed honest{x, x.node(1)};
   honest.await_start();
   x.put("a", "2");
   x.wait_until([&] { return honest.heard->text() == "a=2 "; }, "the entry arrives");
-  CAF_CHECK(waiting() >= 4095);
+  CAF_CHECK(waiting() >= 8191);
   x.wait_until([&] { return waiting() == 0; }, "all reads end");
 }
 
@@ -606,6 +606,7 @@ private:
     if (each.feed)
       collect(each);
     auto from = each.position.empty() ? follow_options{.keys = each.keys} : follow_options{.position = each.position};
+    from.timeout = 1min; // outlasts all faults
     each.feed = std::make_unique<test_feed>(x_, each.uses_client ? feed_source{client_} : feed_source{any_node()}, from,
                                             each.answer_time);
   }

@@ -1,6 +1,7 @@
 /// Requests from outside: durable answers, all or nothing, once, in order, and the limits.
 #define CAF_SUITE durable_requests
 
+#include "tests/support/cluster/shrinking_disks.hpp"
 #include "tests/unit/durable/probe.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -418,4 +419,36 @@ CAF_TEST(large answers that do not fit into one batch keep their order) {
   for (auto i = 1; const auto& each : reads)
     CAF_CHECK_EQUAL(std::stoi(must(x.await(each))), i++);
   CAF_CHECK_EQUAL(x.notes(x.ann), numbers(1, 12));
+}
+
+// -- full disks -------------------------------------------------------------------------------------------------------
+
+CAF_TEST(on full disks a handler succeeds only if it frees space) {
+  cluster_test::shrinking_disks disks;
+  probe_cluster x{disks.options()};
+  for (const auto& name : {x.ann, x.bob})
+    must(x.run(name, [](probe& self, context&) {
+      self.notes.emplace_back(1000, 'n');
+      for (auto i = 0; i < 100; ++i)
+        self.rows.put(i, "row");
+    }));
+  disks.set_full(x, true);
+  auto code = [&](const std::string& name, auto handler) { return code_of(x.run(name, handler)); };
+  auto destroy = [](probe&, context& here) { here.destroy(); };
+  auto disguised = [](probe& self, context& here) {
+    here.cancel("absent");
+    self.rows.erase(1);
+    self.rows.put(200, std::string(1000, 'x'));
+  };
+  CAF_CHECK(code(x.ann, disguised) == status::disk_full);
+  CAF_CHECK(code(x.ann, [](probe& self, context&) { self.notes[0].pop_back(); }) == status::disk_full);
+  CAF_CHECK(code("absent", destroy) == status::disk_full);
+  CAF_CHECK(code(x.ann, [](probe& self, context&) { self.rows.erase(1); }) == status::success);
+  CAF_CHECK(code(x.ann, [](probe& self, context&) { self.notes.clear(); }) == status::success);
+  CAF_CHECK(code(x.ann, [](probe& self, context&) { self.rows.clear(); }) == status::success);
+  CAF_CHECK(code(x.bob, destroy) == status::success);
+  x.wait_until([&] { return x.status_of(1, x.first).state_bytes + x.status_of(1, x.second).state_bytes < 1000; },
+               "the rows of the tables go");
+  disks.set_full(x, false);
+  CAF_CHECK(code(x.ann, disguised) == status::success);
 }

@@ -1,6 +1,8 @@
 /// Leases and locks on clusters: they end on time and never early, while leaders fail and keys move.
 #define CAF_SUITE kv_leases
 
+#include "examples/kv/messages.hpp"
+#include "tests/support/cluster/shrinking_disks.hpp"
 #include "tests/unit/kv/store_cluster.hpp"
 
 #include <caf/test/unit_test.hpp>
@@ -138,5 +140,49 @@ CAF_TEST(a lock keeps its time in a merge of an old and a young partition) {
       for (const auto& folder : folders)
         CAF_CHECK(x.has(folder + "lock") == exists);
     }
+  }
+}
+
+CAF_TEST(on full disks keys can be deleted and leases are renewed and revoked and expire) {
+  cluster_test::shrinking_disks disks;
+  store_cluster x{disks.options()};
+  must(x.commit(kv::transaction{}.put("a/1", "x").put("a/2", "x").put("a/3", "x").put("a/4", "x")));
+  must(x.put("a/expires", "x", 20s));
+  auto renewed = must(x.put("a/renewed", "x", 20s)).lease, revoked = must(x.put("a/revoked", "x", 1h)).lease;
+  disks.set_full(x, true);
+  x.store() = kv::store{*x.system, x.client_of(x.up())}; // it needs a new session
+  CAF_CHECK(x.put("a/5", "x").error().code == status::disk_full);
+  must(x.remove("a/1"));
+  must(x.commit(kv::transaction{}.remove("a/2").remove("a/3")));
+  must(x.commit(kv::transaction{.idempotency_key = "once"}.expect("a/4", kv::any_revision).remove("a/4")));
+  must(x.revoke(revoked));
+  for (auto i = 0; i < 3; ++i, x.scheduler.run_for(10s))
+    must(x.renew(renewed));
+  CAF_CHECK(must(x.list({"a/"})).items.size() == 1 && x.has("a/renewed"));
+  disks.set_full(x, false);
+  must(x.put("a/5", "x"));
+  x.check_replicas();
+}
+
+CAF_TEST(no write gets into the disk reserve together with a removal) {
+  cluster_test::shrinking_disks disks;
+  store_cluster x{disks.options()};
+  disks.set_full(x, true);
+  auto payload = [](const kv::wire::command& what) { return encode(what); };
+  auto is_rejected = [&](propose request) {
+    request.key = "a/";
+    auto result = x.call(1, request);
+    return !result && result.error().code == status::disk_full;
+  };
+  auto removal = payload(kv::transaction{}.remove("a/1"));
+  CAF_CHECK(!is_rejected({.type = "kv", .payloads = removal}));
+  CAF_CHECK(is_rejected({.type = "kv", .payloads = removal, .auto_commit = false}));
+  CAF_CHECK(is_rejected({.type = "removal", .payloads = removal}));
+  for (const auto& other : {payload(kv::transaction{}.remove("a/1").put("a/2", "x")),
+                            payload(kv::transaction{.idempotency_key = "stays"}.expect("a/1", {}).remove("a/1")),
+                            payload(kv::wire::grant_lease{"a/", 1s}), bytes{"junk"}}) {
+    propose both{.type = "kv", .payloads = removal};
+    both.payloads.push_back(other);
+    CAF_CHECK(is_rejected(both));
   }
 }

@@ -465,6 +465,51 @@ CAF_TEST(watches end with their client or their cluster and a listener that thro
   late = x.store().watch({}, [](const auto&, const auto&) {});
 }
 
+CAF_TEST(a watch at an isolated node soon fails over or ends) {
+  for (auto variant = 0; variant < 8; ++variant) {
+    auto quiesces = (variant & 1) != 0, leads = (variant & 2) != 0, is_silent = (variant & 4) != 0;
+    watched_cluster x{{.adjust = [=](raft_config& config) { config.enable_quiescence = quiesces; }}};
+    x.move_leader(one, leads ? 1 : 2);
+    kv::store local{*x.system, x.client_of({1})}, roaming{*x.system, x.client_of({1, 2, 3})};
+    x.store() = kv::store{*x.system, x.client_of({2, 3})};
+    test_watch stranded{local, {}}, moving{roaming, {}};
+    x.begin(stranded);
+    x.begin(moving);
+    x.scheduler.run_for(30s);
+    CAF_REQUIRE(x.status_of(1).quiesced == quiesces);
+    is_silent ? x.silence(1) : x.isolate(1);
+    auto began = x.now();
+    x.write("a/1");
+    x.check(moving);
+    CAF_CHECK_LESS((x.now() - began).count(), 12'000);
+    CAF_CHECK(x.end_of(stranded) == status::proposal_timeout);
+    CAF_CHECK_LESS((x.now() - began).count(), 20'000);
+    stranded.resume(x.store());
+    x.check(stranded);
+    x.scheduler.run_for(1min);
+    CAF_CHECK(!moving.end);
+  }
+}
+
+CAF_TEST(a watch ends soon although an isolated node of a large cluster seldom pings the leader) {
+  watched_cluster x{{.nodes = 9, .adjust = [](raft_config& config) {
+                       static_cast<swim_settings&>(config) = {};
+                       config.start_election_timeout = 2s;
+                       config.end_election_timeout = 4s;
+                     }}};
+  x.move_leader(one, 9);
+  std::list<test_watch> stranded;
+  for (std::size_t number = 1; number <= 4; ++number)
+    x.begin(stranded.emplace_back(kv::store{*x.system, x.client_of({number})}, kv::watch_request{}));
+  x.scheduler.run_for(30s);
+  CAF_REQUIRE(x.status_of(1).quiesced);
+  for (std::size_t number = 1; number <= 4; ++number)
+    x.isolate(number);
+  x.scheduler.run_for(25s);
+  for (const auto& each : stranded)
+    CAF_CHECK(each.end && each.end->code == status::proposal_timeout);
+}
+
 CAF_TEST(the example keeps a copy of the keys through a failover) {
   watched_cluster x{{.partitions = 3}};
   for (std::size_t i = 0; i < 20; ++i)
