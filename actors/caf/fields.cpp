@@ -100,15 +100,17 @@ KOMMANDER_INSPECT(figure_table, x.name, x.label, x.columns, x.rows)
 KOMMANDER_INSPECT(reported_problem, x.subject, x.text, x.remedy)
 KOMMANDER_INSPECT(application_report, x.tables, x.problems)
 KOMMANDER_INSPECT(audit_line, x.time, x.credential, x.address, x.request, x.result, x.is_refusal)
-KOMMANDER_INSPECT_WITH(node_status, (x.refusals), x.self, x.cluster_id, x.members, x.partitions, x.syncs,
-                       x.group_writes, x.writes, x.queued_entries, x.queued_bytes, x.wal_queue_entries,
-                       x.wal_queue_bytes, x.clock, x.maintenance, x.resting, x.version, x.descriptors,
-                       x.descriptors_max, x.certificate_seconds, x.certificate_seconds_left, x.certificate_problem,
-                       x.disconnected, x.superseded, x.stalled, x.disk_bytes, x.disk_free_bytes, x.disk_full,
-                       x.disk_shortage, x.log_failure, x.worker_problems, x.machine_version, x.cluster_machine_version,
-                       x.room_bytes, x.blocked_resizes, x.machine_name, x.application, x.overloaded_for, x.uptime,
-                       x.http_port, x.http_encrypted, x.disk_reserve_bytes, x.credentials_problem, x.credentials_digest,
-                       x.audit)
+KOMMANDER_INSPECT_WITH(node_status,
+                       (x.refusals, x.wal_write_milliseconds, x.store_failure, x.store_rebuilding, x.store_rebuilds,
+                        x.client_limits, x.wall_clock),
+                       x.self, x.cluster_id, x.members, x.partitions, x.syncs, x.group_writes, x.writes,
+                       x.queued_entries, x.queued_bytes, x.wal_queue_entries, x.wal_queue_bytes, x.clock, x.maintenance,
+                       x.resting, x.version, x.descriptors, x.descriptors_max, x.certificate_seconds,
+                       x.certificate_seconds_left, x.certificate_problem, x.disconnected, x.superseded, x.stalled,
+                       x.disk_bytes, x.disk_free_bytes, x.disk_full, x.disk_shortage, x.log_failure, x.worker_problems,
+                       x.machine_version, x.cluster_machine_version, x.room_bytes, x.blocked_resizes, x.machine_name,
+                       x.application, x.overloaded_for, x.uptime, x.http_port, x.http_encrypted, x.disk_reserve_bytes,
+                       x.credentials_problem, x.credentials_digest, x.audit)
 KOMMANDER_INSPECT(resting_replica, x.partition, x.leader, x.log_bytes, x.state_bytes, x.machine_version, x.basis)
 KOMMANDER_INSPECT(finding, x.code, x.severity, x.node, x.partitions, x.text, x.remedy)
 KOMMANDER_INSPECT(member_diagnosis, x.node, x.health, x.room_bytes)

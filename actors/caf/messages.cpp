@@ -15,11 +15,15 @@ hlc_timestamp hybrid_clock::now() const noexcept {
 failure_or<done> hybrid_clock::advance(const hlc_timestamp& seen) const {
   if (!shared_)
     return invalid_argument("this hybrid_clock belongs to no node; ask a node with get_clock");
-  auto at = local_time(steady_->now());
-  if (auto refused = shared_->refuse(seen, wall_milliseconds(), at))
-    return *refused;
-  shared_->observe(seen, at);
-  return done{};
+  return shared_->push(seen, wall_milliseconds(), local_time(steady_->now()));
+}
+
+std::chrono::milliseconds hybrid_clock::uncertainty() const noexcept {
+  return shared_ ? shared_->uncertainty() : std::chrono::milliseconds{0};
+}
+
+failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen) {
+  return clock.shared_->follow(seen, wall_milliseconds(), local_time(clock.steady_->now()));
 }
 
 std::string_view to_string(raft_role role) noexcept {

@@ -5,6 +5,8 @@
 
 #include "actors/common/finding_log.hpp"
 #include "actors/common/log.hpp"
+#include "actors/common/node_clock.hpp"
+#include "actors/common/real_time.hpp"
 #include "actors/common/times.hpp"
 #include "actors/diagnosis/diagnose.hpp"
 #include "kommander/call.hpp"
@@ -22,6 +24,10 @@ constexpr milliseconds member_time_max{10'000};
 /// Time in which a voter must reach the commit index of the first round, to count as caught up.
 constexpr milliseconds catch_up_time{1000};
 
+/// Polls of the wall clocks before the usual interval applies again. Together they take about 5 s.
+constexpr int quick_polls_max = 16;
+constexpr milliseconds poll_backoff_step{40};
+
 struct diagnosis_caller {
   caf::typed_response_promise<diagnosis> promise;
   get_diagnosis question;
@@ -31,6 +37,7 @@ struct diagnosis_caller {
 /// One collection of facts, and the callers that had asked before it began.
 struct diagnosis_round {
   cluster_facts facts;
+  voter_clocks clocks;
   std::vector<diagnosis_caller> callers;
   std::size_t missing = 0; ///< Number of open requests.
 };
@@ -41,10 +48,12 @@ bool has_problem(const diagnosis& found) {
 
 class diagnosis_impl final : public diagnosis_actor::base {
 public:
-  diagnosis_impl(caf::actor_config& config, caf::weak_actor_ptr node, std::shared_ptr<finding_counts> counts)
+  diagnosis_impl(caf::actor_config& config, caf::weak_actor_ptr node, std::shared_ptr<finding_counts> counts,
+                 std::shared_ptr<node_clock> log_clock)
     : diagnosis_actor::base{config},
       node_{std::move(node)},
-      counts_{std::move(counts)} {
+      counts_{std::move(counts)},
+      log_clock_{std::move(log_clock)} {
     // nop
   }
 
@@ -58,9 +67,11 @@ public:
       [this](const get_diagnosis& x) { return on_question(x); },
       [this](const diagnosis_tick&) {
         // With a problem, each member asks all others. Larger clusters therefore ask less often.
-        auto turns = has_problem(latest_) ? 1 + std::ssize(latest_.members) / 4 : 1;
-        if (!round_ && now() - looked_at_ >= diagnosis_interval * turns - diagnosis_interval / 2)
-          begin_round(has_problem(latest_));
+        auto turns = needs_members_ ? 1 + std::ssize(latest_.members) / 4 : 1;
+        if (!round_ && is_poll_due())
+          begin_round(true);
+        else if (!round_ && now() - looked_at_ >= diagnosis_interval * turns - diagnosis_interval / 2)
+          begin_round(needs_members_);
       },
       [this](const diagnosis_again&) {
         std::ranges::move(std::exchange(repeating_, {}), std::back_inserter(waiting_));
@@ -143,11 +154,32 @@ private:
     round_->missing = asked.size();
     for (auto id : asked)
       ask_node(get_status{{}, id, is_brief}, id == self ? milliseconds{0} : limit, [=, this](node_status* status) {
-        if (status != nullptr)
+        if (status != nullptr) {
+          note_wall_clock(id, status->wall_clock);
           round_->facts.statuses.emplace(id, std::move(*status));
+        }
         if (--round_->missing == 0)
           end_round();
       });
+  }
+
+  /// New leaders may wait for an uncertain clock, so its first polls follow each other quickly.
+  bool is_poll_due() {
+    if (log_clock_->uncertainty().count() == 0 || !is_real_time(clock())) {
+      quick_polls_ = 0;
+      return false;
+    }
+    auto is_due = quick_polls_ < quick_polls_max && now() - looked_at_ >= quick_polls_ * poll_backoff_step;
+    quick_polls_ += is_due ? 1 : 0;
+    return is_due;
+  }
+
+  /// A majority is enough, so the clock does not wait for the timeout of a silent member.
+  void note_wall_clock(raft_id member, std::uint64_t reading) {
+    round_->clocks.heard(member, reading, now());
+    auto wall = round_->clocks.bounds(round_->facts.map.roster.in_role(member_role::voter), now());
+    if (wall && log_clock_->needs_poll())
+      log_clock_->synchronize(*wall, now());
   }
 
   void end_round() {
@@ -158,7 +190,10 @@ private:
       return continue_rounds();
     }
     auto found = diagnose(round.facts);
-    if (!round.facts.asked_all && has_problem(found))
+    const auto& own = round.facts.statuses.at(found.node);
+    needs_members_ = has_problem(found) || own.wal_write_milliseconds >= slow_write_milliseconds
+                     || (own.wall_clock != 0 && log_clock_->needs_poll());
+    if (!round.facts.asked_all && needs_members_)
       return begin_round(true);
     latest_ = std::move(found);
     looked_at_ = now();
@@ -212,11 +247,14 @@ private:
 
   caf::weak_actor_ptr node_;
   std::shared_ptr<finding_counts> counts_;
+  std::shared_ptr<node_clock> log_clock_;
   std::shared_ptr<spdlog::logger> log_ = component_logger("diagnosis");
   std::optional<diagnosis_round> round_;
   std::vector<diagnosis_caller> waiting_;   ///< Callers for the next round.
   std::vector<diagnosis_caller> repeating_; ///< Callers between their two rounds.
   diagnosis latest_;
+  bool needs_members_ = false; ///< True if this node sees something that it cannot judge from its own status.
+  int quick_polls_ = 0;
   time_point looked_at_{};
   std::optional<time_point> complete_at_; ///< Time of `latest_`, if all members were asked for it.
   finding_log logged_;
@@ -225,8 +263,8 @@ private:
 } // namespace
 
 diagnosis_actor spawn_diagnosis(caf::actor_system& system, caf::weak_actor_ptr node,
-                                std::shared_ptr<finding_counts> counts) {
-  return system.spawn<diagnosis_impl>(std::move(node), std::move(counts));
+                                std::shared_ptr<finding_counts> counts, std::shared_ptr<node_clock> log_clock) {
+  return system.spawn<diagnosis_impl>(std::move(node), std::move(counts), std::move(log_clock));
 }
 
 } // namespace kommander

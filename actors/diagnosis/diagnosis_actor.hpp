@@ -1,7 +1,8 @@
 /// Collects the facts for the diagnosis of one node, answers its callers, and writes lasting findings to the log.
 ///
 /// Without callers, the actor looks only at its own node, so a healthy cluster sends nothing for it. It asks the other members
-/// when that look shows a problem, because they may know the cause.
+/// when that look shows a problem, because they may know the cause. The same round polls their wall clocks, if the node's
+/// clock needs that: once after a start, and while it is uncertain.
 #pragma once
 
 #include <array>
@@ -31,7 +32,7 @@ inline constexpr std::size_t diagnosis_callers_max = 256;
 
 /// Starts the actor for `node`, a `raft_actor` that is held weakly. It ends with an exit message.
 diagnosis_actor spawn_diagnosis(caf::actor_system& system, caf::weak_actor_ptr node,
-                                std::shared_ptr<finding_counts> counts);
+                                std::shared_ptr<finding_counts> counts, std::shared_ptr<node_clock> log_clock);
 
 } // namespace kommander
 

@@ -69,6 +69,14 @@ std::string shortened(std::string reason) {
   return reason;
 }
 
+bytes surroundings::guarded(bytes content, millis length, std::optional<millis> date) const {
+  auto [steady, version] = time();
+  if (version < guard_version)
+    return content;
+  return pack_guarded(
+    {std::move(content), steady_guard{partition, std::chrono::floor<millis>(steady) + length, length, date}});
+}
+
 // -- a run ------------------------------------------------------------------------------------------------------------
 
 answer handler_turn::run(const packed& message, std::optional<durable_id> from,
@@ -230,8 +238,11 @@ void handler_turn::set_timer(std::string_view name, millis delay, packed message
       invalid_argument("the actor does not take " + message.type + " of its timer; add it to its KOMMANDER_DURABLE"));
   require_small("the message ", message);
   require_room(message.payload.size());
+  // A log clock that is behind will jump when it is corrected, and that jump must not count as elapsed time.
+  auto lag = around_.uncertainty();
   auto due = now() + delay;
-  rows_.put(timer_name(name), encode(timer_row{std::move(message), due}), due);
+  auto value = encode(timer_row{std::move(message), due});
+  rows_.put(timer_name(name), lag.count() > 0 ? around_.guarded(value, delay, due + lag) : value, due);
 }
 
 void handler_turn::cancel_timer(std::string_view name) {

@@ -28,6 +28,12 @@ struct surroundings {
   millis logged = {}; ///< The partition has a committed entry that is not earlier.
   /// A handler that takes longer has failed. Its step would miss its deadline, and its message would never pass.
   millis handler_time_max = std::chrono::seconds{20};
+  std::function<partition_time()> time = {}; ///< Never ahead of the partition's stopwatch.
+  std::function<millis()> uncertainty = {};  ///< How far `now` may be behind the real time.
+
+  /// Returns a row value with a guard that ends after `length` of steady time, or at `date`. Before `guard_version`, it
+  /// returns the bare content.
+  [[nodiscard]] bytes guarded(bytes content, millis length, std::optional<millis> date = {}) const;
 };
 
 /// What a host begins when the step of a round is committed. A deadline repeats each of them.

@@ -54,7 +54,8 @@ void set_clock(caf::event_based_actor* self, const raft_actor& node, std::chrono
   auto advance = [wanted = static_cast<std::uint64_t>(date.count())](const hybrid_clock& clock) {
     constexpr auto stride = static_cast<std::uint64_t>(clock_lead_max.count());
     for (auto at = clock.now().milliseconds(); at < wanted; at = clock.now().milliseconds())
-      if (!clock.advance({std::min(wanted, std::max(at + stride, wall_date())) << hlc_timestamp::counter_bits}))
+      if (!detail::follow_peer_clock(
+            clock, {std::min(wanted, std::max(at + stride, wall_date())) << hlc_timestamp::counter_bits}))
         return;
   };
   cafx::use_library_handlers(self);

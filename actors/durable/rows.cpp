@@ -80,4 +80,15 @@ std::string group_of(std::string_view name, bool listed) {
   }
 }
 
+bytes pack_guarded(const guarded_value& value) {
+  return value.guard ? bytes{std::string(1, '\0').append(encode(value).view())} : value.content;
+}
+
+guarded_value unpack_guarded(const bytes& stored) {
+  if (!stored.view().starts_with('\0'))
+    return {stored};
+  auto found = decode<guarded_value>(stored.slice(1, stored.size() - 1));
+  return found ? *std::move(found) : guarded_value{};
+}
+
 } // namespace kommander::durable

@@ -48,6 +48,32 @@ std::optional<row_name> parse_name(std::string_view name);
 /// effects, links, timers and outboxes are counted.
 std::string group_of(std::string_view name, bool listed);
 
+/// Version of the rules from which hosts write guards. A leader of release 0.9.0 cannot read them.
+inline constexpr std::uint32_t guard_version = 2;
+
+/// Keeps a row from expiring early. The deadline of a row is a date, which a jump of the log clock brings closer. So it
+/// only triggers a check of the guard.
+struct steady_guard {
+  partition_id partition = {}; ///< Owner of the stopwatch. In any other partition, `length` starts over.
+  millis until = {};           ///< End by that stopwatch.
+  millis length = {};
+  std::optional<millis> date = {}; ///< Log time at which the guard ends in any case.
+};
+KOMMANDER_FIELDS(steady_guard, partition, until, length, date)
+
+/// Value of a key, receipt or timer row. With a guard, it is stored as a zero byte, which begins no other struct of this
+/// file, and this struct. Without one, it is stored as the bare content.
+struct guarded_value {
+  bytes content;
+  std::optional<steady_guard> guard = {};
+};
+KOMMANDER_FIELDS(guarded_value, content, guard)
+
+bytes pack_guarded(const guarded_value& value);
+
+/// A damaged guard leaves an empty content, which no struct decodes.
+guarded_value unpack_guarded(const bytes& stored);
+
 struct actor_record {
   std::uint64_t version = 0;       ///< Random, and new with each step.
   std::optional<bytes> state = {}; ///< Unset: the actor does not exist, and the record only guards other rows.

@@ -150,7 +150,7 @@ void helper_actors::start_swim() {
 }
 
 void helper_actors::start_watchers() {
-  diagnosis = spawn_diagnosis(node_.system(), node_.weak(), findings);
+  diagnosis = spawn_diagnosis(node_.system(), node_.weak(), findings, shares_.clock);
   feed = spawn_status_feed(node_.system(), node_.weak());
   supervisor = spawn_supervisor(node_.system(), {node_.weak(), node_.links->describe(node_.self.id), shares_.lines,
                                                  node_.config.proposal_timeout, node_.config.detached_wal_actors});
@@ -188,7 +188,7 @@ void helper_actors::follow(const leadership_core& leaders) {
 }
 
 void helper_actors::tick() {
-  if (node_.now() - diagnosed_at_ < diagnosis_interval)
+  if (node_.now() - diagnosed_at_ < diagnosis_interval && shares_.clock->uncertainty().count() == 0)
     return;
   diagnosed_at_ = node_.now();
   node_.send(diagnosis, diagnosis_tick{});

@@ -1,9 +1,11 @@
 #include "actors/node/status.hpp"
 
 #include "actors/common/descriptors.hpp"
+#include "actors/common/real_time.hpp"
 #include "actors/node/metrics_text.hpp"
 #include "actors/node/status_encoding.hpp"
 #include "kommander/call.hpp"
+#include "kommander/detail/store_health.hpp"
 
 namespace kommander {
 
@@ -117,8 +119,10 @@ caf::result<status_report> status_collector::on_status_request(const status_requ
   if (!charge)
     return status_report{charge.error().code, node_.self.id, charge.error().message, {}};
   auto promise = node_.promise<status_report>();
-  describe_node(query, [promise, self = node_.self.id, open = *charge](node_status&& found) mutable {
-    promise.deliver(status_report{status::success, self, {}, encode(found)});
+  auto map = node_.links->map();
+  auto format = map ? map->format : format_min; // the member that asks may still run the previous release
+  describe_node(query, [promise, format, self = node_.self.id, open = *charge](node_status&& found) mutable {
+    promise.deliver(status_report{status::success, self, {}, encode(found, format)});
   });
   return promise;
 }
@@ -227,12 +231,24 @@ void status_collector::add_application(node_status found, status_handler next) {
       [=](const caf::error&) { next(std::move(*result)); });
 }
 
+static void add_stores(const disk_state& disk, node_status& to) {
+  for (const auto& store : disk.stores()) {
+    auto state = store->describe();
+    if (!state.failure.empty())
+      to.store_failure = state.failure + (state.blocker.empty() ? "" : ". It cannot be rebuilt yet: " + state.blocker);
+    to.store_rebuilding = to.store_rebuilding || state.is_rebuilding;
+    to.store_rebuilds += state.rebuilds;
+  }
+}
+
 /// Returns the status without partitions.
 node_status status_collector::own_status() {
   node_status result;
   result.self = node_.links->describe(node_.self.id);
   result.cluster_id = node_.config.cluster_id;
   result.clock = from_.shares.clock->issue(node_.now());
+  if (is_real_time(node_.actor->clock()))
+    result.wall_clock = wall_milliseconds();
   result.maintenance = std::ranges::binary_search(*from_.shares.maintenance, node_.self.id);
   result.version = KOMMANDER_VERSION;
   result.machine_version = node_.machine_version;
@@ -259,6 +275,7 @@ node_status status_collector::own_status() {
   result.syncs = from_.logs.log() ? from_.logs.log()->sync_count() : 0;
   result.group_writes = from_.logs.counters().group_writes.load(std::memory_order_relaxed);
   result.writes = from_.logs.counters().writes.load(std::memory_order_relaxed);
+  result.wal_write_milliseconds = from_.logs.counters().recent.median_milliseconds();
   auto queued = from_.shares.queued->taken();
   result.queued_entries = queued.entries;
   result.queued_bytes = queued.bytes;
@@ -269,9 +286,13 @@ node_status status_collector::own_status() {
   result.disk_bytes = disk.disk_bytes;
   result.disk_free_bytes = disk.free_bytes;
   result.room_bytes = disk.room_bytes;
+  admission_->set_disk_room(disk.room_bytes);
+  admission_->set_descriptor_limit(result.descriptors_max);
+  result.client_limits = admission_->problems(node_.now());
   result.disk_full = disk.level == disk_level::full;
   result.disk_shortage = std::move(disk.shortage);
   result.log_failure = node_.disk->log_failure();
+  add_stores(*node_.disk, result);
   result.overloaded_for = std::chrono::duration_cast<std::chrono::milliseconds>(
     std::max(node_.counters->overload.lasts(node_.now()), node_.counters->of_clients->lasts(node_.now())));
   return result;
@@ -350,6 +371,7 @@ caf::result<node_metrics> status_collector::on_get_metrics() {
       from.refused_by_clients = node_.counters->of_clients->count();
       from.client_refusals = audit_->refusals(access_port::client);
       from.http_refusals = audit_->refusals(access_port::http);
+      from.client_resources = admission_->usage();
       from.read_only = from_.members.roster().read_only_members().size();
       std::ranges::copy(*from_.helpers.findings, from.findings.begin());
       (*charge)->close();

@@ -117,6 +117,20 @@ void fields(Codec& codec, audit_line& line) {
   codec(line.time, line.credential, line.address, line.request, line.result, line.is_refusal);
 }
 
+/// Lets `since` take a list, which it compares only with an empty one.
+struct problem_list_field {
+  std::vector<reported_problem>* problems = nullptr;
+
+  bool operator==(const problem_list_field&) const {
+    return problems->empty();
+  }
+};
+
+template <class Codec>
+void fields(Codec& codec, problem_list_field& list) {
+  codec.list(*list.problems);
+}
+
 /// Encodes a number that may be negative.
 template <class Codec>
 void signed_number(Codec& codec, std::int64_t& number) {
@@ -152,11 +166,18 @@ void fields(Codec& codec, node_status& node) {
   codec(node.http_port, node.http_encrypted, node.disk_reserve_bytes, node.credentials_problem,
         node.credentials_digest);
   codec.list(node.audit);
+  codec.since(2, node.wal_write_milliseconds);
+  codec.since(2, node.store_failure, node.store_rebuilding, node.store_rebuilds);
+  problem_list_field client_limits{&node.client_limits};
+  codec.since(2, client_limits);
+  codec.since(2, node.wall_clock);
 }
 
-bytes encode(const node_status& what) {
+bytes encode(const node_status& what, std::uint8_t format) {
   std::string result;
-  byte_writer{result}.formatted(what);
+  byte_writer out{result, format};
+  out.put_byte(format);
+  out(what);
   return bytes{std::move(result)};
 }
 

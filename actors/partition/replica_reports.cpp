@@ -1,5 +1,6 @@
 #include "actors/partition/replica_reports.hpp"
 
+#include "actors/common/real_time.hpp"
 #include "actors/partition/quarantine_text.hpp"
 
 namespace kommander {
@@ -16,6 +17,9 @@ constexpr time_span unknown_sender_log_interval = std::chrono::minutes{1};
 
 /// Time without an answer of the state machine after which its full disk counts as the cause.
 constexpr time_span machine_waits_after = std::chrono::seconds{1};
+
+/// Maximum wait for a poll of the wall clocks. A partition must also work without a majority of the cluster.
+constexpr time_span poll_wait_max = std::chrono::seconds{3};
 
 } // namespace
 
@@ -43,11 +47,8 @@ void replica_reports::report() {
   if (current == reported_)
     return;
   if (current.leader != reported_.leader || current.term != reported_.term) {
-    if (core.is_leader()) { // tickets must be above those of former leaders, whatever the clock of this node shows
-      auto at = replica_.now();
-      clocks_.heard(core.options().self, wall_milliseconds(), at);
-      replica_.ticket_clock.advance(clocks_.reached_by_majority(groups.current(), at), at);
-    }
+    if (core.is_leader())
+      note_clock(core.options().self, wall_milliseconds());
     replica_.log.info("{}: term {}, leader {}", replica_.name(), current.term.value(),
                       current.leader ? replica_.links.short_name(current.leader) : "unknown");
   }
@@ -107,9 +108,35 @@ void replica_reports::report_missing() {
     replica_.log.info("waiting for {}", replica_.links.name_of(id));
 }
 
-void replica_reports::note_vote(raft_id voter, const vote_reply& vote) {
-  if (vote.clock != 0)
-    clocks_.heard(voter, vote.clock, replica_.now());
+void replica_reports::note_vote(raft_id voter, raft_term term, const vote_reply& vote) {
+  if (!vote.pre_vote && term == replica_.core().current_term())
+    note_clock(voter, vote.clock);
+}
+
+/// Votes that arrive after the victory still count: they settle a disagreement among the first ones.
+void replica_reports::note_clock(raft_id voter, std::uint64_t wall) {
+  const auto& core = replica_.core();
+  if (std::exchange(clocks_term_, core.current_term()) != core.current_term())
+    clocks_ = {};
+  auto at = replica_.now();
+  clocks_.heard(voter, wall, at);
+  const auto& group = core.configurations().current();
+  auto by_new = clocks_.bounds(group.voters, at);
+  auto by_old = group.is_joint() ? clocks_.bounds(group.old_voters, at) : by_new;
+  if (!core.is_leader() || !by_new || !by_old)
+    return;
+  time_bounds both{std::min(by_new->earliest, by_old->earliest), std::max(by_new->latest, by_old->latest)};
+  auto map = replica_.links.map();
+  auto is_minority =
+    replica_.id && (!map || !map->version || 2 * group.majority() <= map->roster.in_role(member_role::voter).size());
+  // A status has no wall clock in format 1, or in virtual time.
+  auto can_poll = !(map && map->version && map->format < 2) && is_real_time(replica_.actor.clock());
+  auto& log_clock = replica_.ticket_clock;
+  if (!is_minority || !can_poll)
+    return log_clock.synchronize(both, at);
+  log_clock.suggest({0, both.latest}, at);
+  if (both.earliest > log_clock.milliseconds(at + node_clock::tolerance))
+    poll_wait_end_ = at + poll_wait_max;
 }
 
 void replica_reports::note_heartbeat(const heartbeat& beat) {

@@ -1,9 +1,9 @@
 /// Reports the leader and the state of this replica: to the node, to the log and to the status.
 #pragma once
 
+#include "actors/common/voter_clocks.hpp"
 #include "actors/partition/machine_driver.hpp"
 #include "actors/partition/replica_watch.hpp"
-#include "actors/partition/voter_clocks.hpp"
 
 namespace kommander {
 
@@ -30,7 +30,12 @@ public:
     return reported_.leader == replica_.core().options().self;
   }
 
-  void note_vote(raft_id voter, const vote_reply& vote);
+  /// True if the voters find the log clock behind, but are too few to move it, and the node still polls the others.
+  [[nodiscard]] bool awaits_clock() const {
+    return replica_.ticket_clock.uncertainty().count() > 0 && replica_.now() < poll_wait_end_;
+  }
+
+  void note_vote(raft_id voter, raft_term term, const vote_reply& vote);
   void note_heartbeat(const heartbeat& beat);
   void note_unknown_sender(raft_id sender);
 
@@ -38,6 +43,7 @@ public:
   [[nodiscard]] partition_status describe(const replica_watch& watch) const;
 
 private:
+  void note_clock(raft_id voter, std::uint64_t wall);
   void report_quarantine();
   [[nodiscard]] std::optional<served_keys> keys_for_workers();
   [[nodiscard]] bool is_ready() const noexcept;
@@ -50,6 +56,8 @@ private:
   const disk_state& disk_;
   const std::string& damage_; ///< Finding of this start in the log; may be empty.
   voter_clocks clocks_;
+  raft_term clocks_term_; ///< Election in which `clocks_` were read.
+  time_point poll_wait_end_{};
   leadership reported_;
   std::optional<served_keys> served_; ///< Keys at the last report as a leader.
   log_index served_from_;             ///< Commit index at their last change.

@@ -12,7 +12,7 @@ namespace kommander {
 const session_table::session* session_table::find(client_id client) const {
   auto found = sessions_.find(client);
   auto is_valid =
-    found != sessions_.end() && (found->second.is_dated() || !found->second.is_idle_too_long(steady_time_));
+    found != sessions_.end() && (found->second.is_dated() || !is_idle_too_long(found->second.seen, steady_time_));
   return is_valid ? &found->second : nullptr;
 }
 
@@ -35,7 +35,8 @@ session_table::knowledge session_table::admission(std::uint64_t sequence, std::u
     return sequence > floor_ && sequence <= sequence_max(milliseconds) ? knowledge::fresh : knowledge::expired;
   if (sequence != 1)
     return knowledge::expired; // an expired session may have applied it
-  return counted(steady_time_) < limits_.counted ? knowledge::fresh : knowledge::no_room;
+  auto has_room = counted_.size() < limits_.counted || counted(steady_time_) < limits_.counted;
+  return has_room ? knowledge::fresh : knowledge::no_room;
 }
 
 session_table::answer session_table::commit(const entry& x, std::uint64_t milliseconds) {
@@ -45,24 +46,26 @@ session_table::answer session_table::commit(const entry& x, std::uint64_t millis
   auto goes_on = known.what == knowledge::done && known.first.ticket == x.time;
   if (known.what != knowledge::fresh && !goes_on) {
     if (known.what == knowledge::done)
-      sessions_[client].seen = moment(steady_time_);
+      touch(client, sessions_[client]);
     return known;
   }
   if (find(client) == nullptr) {
     auto floor = sequence >= dated_sequence_min ? floor_ : 0;
-    remove_if([this](client_id, const session& each) { return each.is_idle_too_long(steady_time_); });
+    remove_expired();
     sessions_[client].forgotten = floor; // the session may have been here before
   }
   auto& mine = sessions_[client];
   auto needs_room = mine.results.empty();
-  mine.seen = moment(steady_time_);
+  touch(client, mine);
   mine.last = std::max(mine.last, sequence);
   top_ = std::max(top_, sequence);
   if (mine.results.size() == results_max && !goes_on)
     mine.forget_oldest(); // first, so that the array does not grow
   mine.results[sequence] = {x.time, x.index};
-  if (needs_room) // only then, so other requests have no cost
+  if (needs_room) {
+    add_to_indexes(client, mine);
     make_room(limits_.with_results, client);
+  }
   return {};
 }
 
@@ -75,8 +78,10 @@ bool session_table::remembers(const entry_origin& origin, const hlc_timestamp& t
 }
 
 void session_table::close(client_id client) {
-  if (auto found = sessions_.find(client); found != sessions_.end())
+  if (auto found = sessions_.find(client); found != sessions_.end()) {
     found->second.forget_all();
+    with_results_.erase({found->second.seen, client});
+  }
 }
 
 std::uint64_t session_table::first_sequence(std::uint64_t milliseconds) const noexcept {
@@ -88,13 +93,13 @@ std::uint64_t session_table::sequence_max(std::uint64_t milliseconds) const noex
 }
 
 std::size_t session_table::size() const noexcept {
-  return static_cast<std::size_t>(
-    std::ranges::count_if(sessions_, [](const auto& each) { return !each.second.results.empty(); }));
+  return with_results_.size();
 }
 
 std::size_t session_table::counted(time_span steady_time) const noexcept {
-  auto counts = [=](const auto& each) { return !each.second.is_dated() && !each.second.is_idle_too_long(steady_time); };
-  return static_cast<std::size_t>(std::ranges::count_if(sessions_, counts));
+  auto live =
+    std::ranges::find_if(counted_, [=](const auto& each) { return !is_idle_too_long(each.first, steady_time); });
+  return counted_.size() - static_cast<std::size_t>(std::distance(counted_.begin(), live));
 }
 
 // -- making room ----------------------------------------------------------------------------------------------------
@@ -110,38 +115,53 @@ void session_table::session::forget_all() {
 }
 
 /// This is the only way in which a session leaves the table.
-template <class Condition>
-void session_table::remove_if(Condition is_removed) {
-  for (const auto& [client, each] : sessions_)
-    if (each.is_dated() && is_removed(client, each))
-      floor_ = std::max(floor_, each.last);
-  std::erase_if(sessions_, [&](const auto& each) { return is_removed(each.first, each.second); });
+void session_table::remove(client_id client) {
+  auto gone = sessions_.extract(client);
+  if (gone.mapped().is_dated())
+    floor_ = std::max(floor_, gone.mapped().last);
+  for (auto* index : {&dated_, &counted_, &with_results_})
+    index->erase({gone.mapped().seen, client});
 }
 
-/// Returns the sessions that count, except for `spared` and the newest ones, `kept` in all. Ascending.
-template <class Condition>
-std::vector<client_id> session_table::oldest(Condition counts, std::size_t kept, client_id spared) const {
-  if (sessions_.size() <= kept)
-    return {};
-  std::vector<std::pair<std::uint64_t, client_id>> ages;
-  for (const auto& [client, each] : sessions_)
-    if (counts(each))
-      ages.emplace_back(client == spared ? UINT64_MAX : each.seen, client);
-  auto end = ages.end() - static_cast<std::ptrdiff_t>(std::min(kept, ages.size()));
-  std::partial_sort(ages.begin(), end, ages.end());
-  std::vector<client_id> chosen;
-  for (auto next = ages.begin(); next != end; ++next)
-    chosen.push_back(next->second);
-  std::ranges::sort(chosen);
-  return chosen;
+void session_table::remove_expired() {
+  for (auto* index : {&dated_, &counted_})
+    while (!index->empty() && is_idle_too_long(index->begin()->first, steady_time_))
+      remove(index->begin()->second);
 }
 
+/// Each limit is at least 1, so an index above its limit has a session besides `spared`.
 void session_table::make_room(std::size_t with_results, client_id spared) {
-  auto removed = oldest([](const session& each) { return each.is_dated(); }, limits_.dated, spared);
-  if (!removed.empty())
-    remove_if([&](client_id client, const session&) { return std::ranges::binary_search(removed, client); });
-  for (auto client : oldest([](const session& each) { return !each.results.empty(); }, with_results, spared))
-    close(client);
+  auto oldest = [spared](const age_index& index) {
+    return std::next(index.begin(), index.begin()->second == spared ? 1 : 0)->second;
+  };
+  while (dated_.size() > limits_.dated)
+    remove(oldest(dated_));
+  while (with_results_.size() > with_results)
+    close(oldest(with_results_));
+}
+
+// -- indexes --------------------------------------------------------------------------------------------------------
+
+/// Reuses the index nodes, so a request of an open session allocates nothing here.
+void session_table::touch(client_id client, session& known) {
+  auto before = std::exchange(known.seen, moment(steady_time_));
+  for (auto* index : {known.is_dated() ? &dated_ : &counted_, &with_results_})
+    if (auto node = index->extract({before, client})) {
+      node.value().first = known.seen;
+      index->insert(index->end(), std::move(node));
+    }
+}
+
+void session_table::add_to_indexes(client_id client, const session& known) {
+  (known.is_dated() ? dated_ : counted_).emplace(known.seen, client);
+  if (!known.results.empty())
+    with_results_.emplace(known.seen, client);
+}
+
+void session_table::rebuild_indexes() {
+  dated_ = counted_ = with_results_ = age_index{};
+  for (const auto& [client, each] : sessions_)
+    add_to_indexes(client, each);
 }
 
 // -- sessions that come from another partition ----------------------------------------------------------------------
@@ -177,6 +197,7 @@ void session_table::add(session_table other) {
   for (const auto& [client, theirs] : other.sessions_)
     if (auto [mine, is_new] = sessions_.try_emplace(client, theirs); !is_new)
       unite(mine->second, theirs);
+  rebuild_indexes();
   make_room(limits_.with_results, {});
 }
 

@@ -13,7 +13,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <vector>
+#include <set>
+#include <utility>
 
 #include "actors/common/dated_sequence.hpp"
 #include "kommander/detail/encoding.hpp"
@@ -128,8 +129,10 @@ public:
     codec.list(table.sessions_);
     auto steady = static_cast<std::uint64_t>(table.steady_time_.count());
     codec.number(steady, steady_time_max.count());
-    if constexpr (Codec::reads)
+    if constexpr (Codec::reads) {
       table.steady_time_ = time_span{steady};
+      table.rebuild_indexes();
+    }
   }
 
   friend bool operator==(const session_table&, const session_table&) = default;
@@ -142,6 +145,10 @@ private:
     return static_cast<std::uint64_t>(steady_time.count()) + 2 * expiry;
   }
 
+  static bool is_idle_too_long(std::uint64_t seen, time_span steady_time) noexcept {
+    return seen < moment(steady_time) - expiry;
+  }
+
   struct session {
     std::uint64_t seen = 0;      ///< The `moment` of the last request.
     std::uint64_t forgotten = 0; ///< Results up to this sequence were dropped.
@@ -150,10 +157,6 @@ private:
 
     [[nodiscard]] bool is_dated() const noexcept {
       return last >= dated_sequence_min;
-    }
-
-    [[nodiscard]] bool is_idle_too_long(time_span steady_time) const noexcept {
-      return moment(steady_time) > seen && moment(steady_time) - seen > expiry;
     }
 
     void forget_oldest();
@@ -176,16 +179,22 @@ private:
   void refuse_up_to(std::uint64_t floor, const session_table& except);
   static void unite(session& mine, const session& theirs);
 
-  template <class Condition>
-  void remove_if(Condition is_removed);
+  void touch(client_id client, session& known);
+  void remove(client_id client);
+  void remove_expired();
+  void add_to_indexes(client_id client, const session& known);
+  void rebuild_indexes();
 
-  template <class Condition>
-  std::vector<client_id> oldest(Condition counts, std::size_t kept, client_id spared) const;
+  /// Sessions by `seen`, the oldest first. With these indexes, no request walks the table.
+  using age_index = std::set<std::pair<std::uint64_t, client_id>>;
 
   limits limits_;
   std::uint64_t floor_ = 0; ///< Highest sequence of the removed dated sessions.
   std::uint64_t top_ = 0;   ///< Highest sequence of all sessions, and at least the floor.
   std::map<client_id, session> sessions_;
+  age_index dated_;
+  age_index counted_;
+  age_index with_results_;
   time_span steady_time_{}; ///< Steady time of the latest entry.
 };
 

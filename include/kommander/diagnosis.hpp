@@ -198,7 +198,7 @@ struct figure_table {
   std::vector<figure_row> rows = {};  ///< Up to `application_report::rows_max` in all tables together.
 };
 
-/// Becomes a finding with the code `application_problem`.
+/// Becomes a finding. In an `application_report`, its code is `application_problem`.
 struct reported_problem {
   std::string subject; ///< Few words that stay the same while the problem lasts, for example "Unpaid orders".
   std::string text;    ///< The figures and the cause, for the user.
@@ -286,6 +286,16 @@ struct node_status {
   std::string credentials_digest = {};  ///< Equal on nodes with the same credentials. Empty: no port checks any.
   std::vector<audit_line> audit = {};   ///< Only with `get_status::with_audit`: the last lines, the oldest first.
   std::string certificate_problem = {}; ///< Reason why the node still uses its previous certificate. Empty: none.
+  /// Median duration of the last 32 WAL writes, including the sync, rounded up. 0: too few writes so far.
+  std::uint64_t wal_write_milliseconds = 0;
+  /// Why the node's `row_store` has failed, and what prevents its rebuild. Empty: it works, waits for space, or is being rebuilt.
+  std::string store_failure = {};
+  bool store_rebuilding = false;    ///< True while the node fills an empty store from the other replicas.
+  std::uint64_t store_rebuilds = 0; ///< Number of rebuilds that have finished since the store was opened.
+  /// Resources for clients that are nearly used up, or have held a client back within 30 s. Each text names the largest holder.
+  std::vector<reported_problem> client_limits = {};
+  /// Wall clock of the node, in milliseconds since 1970. 0: unknown, as in virtual time or with release 0.9.0.
+  std::uint64_t wall_clock = 0;
 };
 
 // -- the diagnosis ----------------------------------------------------------------------------------------------------
@@ -330,10 +340,15 @@ enum class finding_code : std::uint8_t {
   member_joining,         ///< A member catches up, and does not vote yet.
   member_in_maintenance,  ///< A member leads no partition until its maintenance ends.
   upgrade_in_progress,    ///< The members have different releases, or versions of the state machine.
+  store_failed,           ///< A node cannot read or write its store.
+  clock_skew,             ///< A log clock is far from the wall clocks, or these disagree.
+  client_limit,           ///< Clients hold most of a shared resource, such as connections.
+  zone_majority,          ///< A partition would lose its majority with a single zone.
+  leader_disk_slow,       ///< A leader's disk is much slower than its followers' disks.
 };
 
 /// Number of values of `finding_code`.
-inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::upgrade_in_progress) + 1;
+inline constexpr std::size_t finding_codes = static_cast<std::size_t>(finding_code::leader_disk_slow) + 1;
 
 /// Returns the name of the value.
 std::string_view to_string(finding_code x) noexcept;

@@ -396,6 +396,14 @@ struct get_partition_status {
 };
 
 class node_clock;
+class hybrid_clock;
+
+namespace detail {
+
+/// Advances a clock to a timestamp that another node has issued. `clock_lead_max` limits each step, but not their sum.
+failure_or<done> follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen);
+
+} // namespace detail
 
 /// Hybrid clock of a node, from which its tickets come. Any thread may use it, while the actor system exists. No function
 /// blocks or sends a message. See include/reference/time.md.
@@ -411,11 +419,17 @@ public:
   /// Returns a unique timestamp. It is later than all earlier ones of this clock, and than the entries that the node has applied.
   [[nodiscard]] hlc_timestamp now() const noexcept;
 
-  /// Makes all further timestamps and tickets of the node later than `seen`. `invalid_argument`: `seen` is ahead by more
-  /// than `clock_lead_max`, and the clock has not changed.
+  /// Makes all further timestamps and tickets of the node later than `seen`. This also brings timers forward, so pass a
+  /// client's timestamp as `propose::not_before` instead. `invalid_argument`: the call would exceed `clock_lead_max`, and
+  /// the clock has not changed.
   failure_or<done> advance(const hlc_timestamp& seen) const;
 
+  /// Returns how far the clock may be behind the real time. 0, unless the wall clocks of the reachable voters disagree.
+  [[nodiscard]] std::chrono::milliseconds uncertainty() const noexcept;
+
 private:
+  friend failure_or<done> detail::follow_peer_clock(const hybrid_clock& clock, const hlc_timestamp& seen);
+
   std::shared_ptr<node_clock> shared_;
   const caf::actor_clock* steady_ = nullptr;
 };

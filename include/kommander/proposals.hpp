@@ -121,8 +121,8 @@ struct propose {
   /// If set: `term_changed` unless the leader has this term. So a former leader cannot propose what it has decided.
   /// It needs `partition`, because each partition has its own terms.
   raft_term expected_term = {};
-  /// If set: the ticket is later than this time. The proposal does not wait: the leader's clock advances. A time that is
-  /// ahead by more than `clock_lead_max` gets `invalid_argument`.
+  /// If set: the ticket is later than this time. It never moves a clock: the proposal waits for the leader's, and later
+  /// proposals may overtake it. A time that is ahead by more than `not_before_wait_max` gets `invalid_argument`.
   hlc_timestamp not_before = {};
   /// Number of the credential that may decide a manual proposal. The client port and the HTTP port overwrite it. 0: only
   /// administrators and the nodes' own processes may decide. See include/reference/owners.md.

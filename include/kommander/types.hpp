@@ -296,8 +296,11 @@ std::string to_string(const hlc_timestamp& x);
 /// Parses the output of `to_string`; unset if the text is invalid.
 std::optional<hlc_timestamp> parse_timestamp(std::string_view text);
 
-/// Maximum distance by which a timestamp of the application may be ahead of a node's hybrid clock and of its wall clock.
+/// Limit on how far all calls of `hybrid_clock::advance` together move a node's clock ahead, in one run of the node.
 inline constexpr std::chrono::milliseconds clock_lead_max = std::chrono::hours{1};
+
+/// Maximum time that a proposal waits for the leader's clock to pass its `not_before`.
+inline constexpr std::chrono::milliseconds not_before_wait_max = std::chrono::seconds{2};
 
 // -- hashes of keys --------------------------------------------------------------------------------------------------
 //

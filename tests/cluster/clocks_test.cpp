@@ -22,24 +22,32 @@ constexpr long long year = 365 * 86'400;
 
 std::atomic<long long> seconds_ahead{0};
 
+/// If set, the steady clock shows this virtual time. The nodes then take it for real, and report their wall clocks.
+thread_local const caf::actor_clock* steady_source = nullptr;
+
 } // namespace
 
 extern "C" int clock_gettime(clockid_t id, timespec* to) noexcept {
   auto result = static_cast<int>(syscall(SYS_clock_gettime, id, to));
   if (result == 0 && id == CLOCK_REALTIME)
     to->tv_sec += seconds_ahead;
+  if (id == CLOCK_MONOTONIC && steady_source != nullptr) {
+    auto time = steady_source->now().time_since_epoch();
+    *to = {time / 1s, time % 1s / 1ns};
+  }
   return result;
 }
 
 namespace {
 
 struct clocked_cluster : virtual_cluster {
-  clocked_cluster() : virtual_cluster{{}} {
+  explicit clocked_cluster(cluster_test::cluster_options options = {}) : virtual_cluster{std::move(options)} {
     start_all();
     propose_surely(p, "before");
   }
 
   ~clocked_cluster() override {
+    steady_source = nullptr;
     seconds_ahead = 0;
   }
 
@@ -121,10 +129,10 @@ struct timed_cluster : testing::cluster {
     auto clock = call(some, get_clock{}).value();
     switch (random() % 8) {
       case 0: seconds_ahead = static_cast<long long>(random() % 200'000) - 50'000; break;
-      case 1: CAF_REQUIRE(clock.advance(later_by(clock.now(), 50min))); break;
-      case 2:
-        call(some, kommander::propose{
-                     .partition = partition_id{2}, .payloads = "x", .not_before = later_by(clock.now(), 50min)});
+      case 1: CAF_REQUIRE(kommander::detail::follow_peer_clock(clock, later_by(clock.now(), 50min))); break;
+      case 2: // the entry of another partition spreads a jump
+        CAF_REQUIRE(kommander::detail::follow_peer_clock(clock, later_by(clock.now(), 50min)));
+        call(some, kommander::propose{.partition = partition_id{2}, .payloads = "x", .not_before = clock.now()});
         break;
       case 3: crash(leader_of(p)); break;
       case 4: // it appends an entry that the next leader may or may not have
@@ -271,10 +279,68 @@ CAF_TEST(a time that is far ahead is refused and moves no clock) {
     CAF_CHECK(clock.advance(wrong).error().code == status::invalid_argument);
   }
   CAF_CHECK(clock.now() < later_by(before, 1min));
-  request.not_before = later_by(before, 59min);
-  CAF_CHECK(cluster.call(leader % 3 + 1, request).value().ticket > request.not_before);
-  CAF_CHECK(clock.now() > request.not_before);
   CAF_CHECK(!hybrid_clock{}.advance(before));
+}
+
+CAF_TEST(no series of requests moves the clock) {
+  clocked_cluster cluster;
+  auto leader = cluster.leader_of(p);
+  auto clock = cluster.call(leader, get_clock{}).value();
+  auto first = clock.now();
+  auto began = cluster.now();
+  kommander::propose request{p, "late", "x"};
+  for (auto lead : std::initializer_list<std::chrono::milliseconds>{0ms, 1900ms, 3s, 59min})
+    for (std::size_t i = 0; i < 12; ++i) {
+      request.not_before = later_by(clock.now(), lead);
+      request.not_before.time |= (1 << hlc_timestamp::counter_bits) - 1; // a full counter would carry into the time
+      auto result = cluster.call(i % 3 + 1, request);
+      CAF_CHECK(lead < not_before_wait_max ? result.value().ticket > request.not_before
+                                           : result.error().code == status::invalid_argument);
+    }
+  CAF_CHECK(clock.now() < later_by(first, cluster.now() - began + 2ms));
+}
+
+CAF_TEST(a restarted follower polls the wall clocks and a log clock far from them is a finding) {
+  clocked_cluster cluster;
+  steady_source = &cluster.system->clock();
+  auto leader = cluster.leader_of(p);
+  auto skew = [&] {
+    auto found = cluster.call(leader, get_diagnosis{}).value().findings;
+    auto first = std::ranges::find(found, finding_code::clock_skew, &finding::code);
+    return first == found.end() ? std::string{} : first->text;
+  };
+  auto follower = leader % 3 + 1 != cluster.leader_of(system_partition) ? leader % 3 + 1 : (leader + 1) % 3 + 1;
+  cluster.scheduler.run_for(10s);
+  CAF_CHECK_EQUAL(skew(), "");
+  seconds_ahead = year;
+  cluster.scheduler.run_for(10s); // synchronized nodes ignore the wall clocks
+  CAF_CHECK_EQUAL(skew(), "The log clock is 365 days behind the wall clocks of most members.");
+  cluster.crash(follower);
+  cluster.start_all();
+  cluster.scheduler.run_for(10s);
+  seconds_ahead = 0;
+  CAF_CHECK_EQUAL(skew(), "The log clock is 365 days ahead of the wall clocks of most members.");
+}
+
+CAF_TEST(the only replica of a partition takes the time from the cluster and not from its own wall clock) {
+  clocked_cluster cluster{{.adjust = [](raft_config& config) { config.replication_factor = 1; }, .hooks = {}}};
+  steady_source = &cluster.system->clock();
+  auto only = cluster.leader_of(p);
+  cluster.scheduler.run_for(10s);
+  auto before = cluster.once(7, 1).ticket;
+  for (auto number : cluster.up())
+    cluster.crash(number);
+  seconds_ahead = year;
+  CAF_REQUIRE(cluster.start(only));
+  auto alone = cluster.once(7, 2);
+  CAF_CHECK(alone.code == status::success && alone.ticket < later_by(before, 24h));
+  cluster.crash(only);
+  for (auto number : {only % 3 + 1, (only + 1) % 3 + 1})
+    CAF_REQUIRE(cluster.start(number));
+  cluster.scheduler.run_for(10s);
+  seconds_ahead = 2 * year; // on all nodes, so it counts as downtime, even for the first ticket
+  CAF_REQUIRE(cluster.start(only));
+  CAF_CHECK(cluster.once(7, 3).ticket > later_by(before, 700 * 24h));
 }
 
 CAF_TEST(threads get unique timestamps from the clock of a node) {

@@ -67,7 +67,8 @@ CAF_TEST(an effect is later than its cause) {
   CAF_REQUIRE_EQUAL(cluster.leader_of(two), target);
   auto cause = cluster.call(source, propose{one, "cause", "x"}).value();
   auto clock = cluster.call(source, get_clock{}).value();
-  CAF_REQUIRE(clock.advance(minutes_after(clock.now(), 30))); // no entry tells the other node
+  CAF_REQUIRE(clock.advance(
+    {clock.now().time + (std::uint64_t{1000} << hlc_timestamp::counter_bits)})); // no entry tells the other node
   auto seen = cluster.call(target, query{one}).value();
   CAF_CHECK(seen.time > cause.ticket);
   CAF_CHECK(cluster.call(source, propose{two, "unrelated", "x"}).value().ticket < seen.time);

@@ -6,7 +6,6 @@
 #include <caf/test/unit_test.hpp>
 
 #include "actors/partition/stopwatch.hpp"
-#include "actors/partition/voter_clocks.hpp"
 
 using namespace kommander;
 using namespace std::chrono_literals;
@@ -53,26 +52,50 @@ CAF_TEST(a time beyond the maximum is ignored) {
 }
 
 CAF_TEST(a wall clock that is ahead on a minority of the voters does not count) {
-  group_configuration three{{raft_id{1}, raft_id{2}, raft_id{3}}, {}, {}};
+  std::vector three{raft_id{1}, raft_id{2}, raft_id{3}};
   voter_clocks clocks;
   clocks.heard(raft_id{1}, today + year, start + 10s);
-  CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 10s), 0u);
+  CAF_CHECK(!clocks.bounds(three, start + 10s));
   clocks.heard(raft_id{2}, today, start + 10s);
-  CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 12s), today + 2000);
+  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().earliest, today + 2000);
+  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().latest, today + year + 2000);
   clocks.heard(raft_id{3}, today - year, start + 12s);
-  CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 12s), today + 2000);
   clocks.heard(raft_id{9}, today + year, start + 12s); // a learner
-  CAF_CHECK_EQUAL(clocks.reached_by_majority(three, start + 12s), today + 2000);
+  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().earliest, today + 2000);
+  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().latest, today + 2000);
+  clocks.heard(raft_id{3}, today + year, start + 1h);
+  CAF_CHECK(!clocks.bounds(three, start + 1h)); // the other readings are stale
 }
 
-CAF_TEST(a time of the application may be an hour ahead of the later one of both clocks) {
+CAF_TEST(the voters of a small partition cause a poll and move no synchronized clock) {
+  node_clock clock{raft_id{1}};
+  clock.suggest({today, today}, start);
+  CAF_CHECK(clock.milliseconds(start) == today && clock.needs_poll());
+  clock.synchronize({today, today + 10}, start);
+  CAF_CHECK(!clock.needs_poll());
+  clock.suggest({today + year, today + year}, start);
+  CAF_CHECK(clock.milliseconds(start) == today && clock.needs_poll() && clock.uncertainty() == 365 * 24h);
+  clock.synchronize({today, today}, start);
+  CAF_CHECK(clock.milliseconds(start) == today && !clock.needs_poll());
+}
+
+CAF_TEST(a time of a peer may be an hour ahead of the later one of both clocks) {
   constexpr std::uint64_t hour = 3'600'000;
   node_clock clock{raft_id{1}};
   clock.advance(today, start);
-  CAF_CHECK(!clock.refuse(ticket_at(today + hour), today - year, start));
-  CAF_CHECK(clock.refuse(ticket_at(today + hour + 1), today - year, start).has_value());
-  CAF_CHECK(!clock.refuse(ticket_at(today + year + hour), today + year, start));
-  CAF_CHECK(clock.refuse({~std::uint64_t{0}, 2}, ~std::uint64_t{0} / 2, start).has_value());
+  CAF_CHECK(!clock.follow(ticket_at(today + hour + 1), today - year, start));
+  CAF_CHECK(clock.follow(ticket_at(today + hour), today - year, start).ok());
+  CAF_CHECK(clock.follow(ticket_at(today + year + hour), today + year, start).ok());
+  CAF_CHECK(!clock.follow({~std::uint64_t{0}, 2}, ~std::uint64_t{0} / 2, start));
+}
+
+CAF_TEST(the application moves the clock by an hour in total) {
+  node_clock clock{raft_id{1}};
+  clock.synchronize({today, today}, start);
+  for (std::uint64_t minutes = 1; minutes <= 100; ++minutes)
+    CAF_CHECK_EQUAL(clock.push(ticket_at(today + minutes * 60'000), today + year, start).ok(), minutes <= 60);
+  CAF_CHECK_EQUAL(clock.milliseconds(start), today + 3'600'000);
+  CAF_CHECK(clock.push(clock.issue(start), today, start).ok());
 }
 
 CAF_TEST(the stopwatch continues from the last entry and only while it runs) {

@@ -175,6 +175,21 @@ CAF_TEST(an operation and a compaction without progress for 30 s have findings w
   CAF_CHECK(x.says(compaction_stalled, "reports no durable index"));
 }
 
+CAF_TEST(a wrong wall clock and a wrong log clock have different findings) {
+  constexpr std::uint64_t today = 1'800'000'000'000, hour = 3'600'000;
+  healthy x;
+  x.node(1).wall_clock = x.node(2).wall_clock = x.node(3).wall_clock = today;
+  x.node(1).clock = {(today + 59'000) << hlc_timestamp::counter_bits}; // the others have just started
+  CAF_CHECK_EQUAL(x.codes(), "");
+  x.node(2).wall_clock = today - 3 * hour;
+  CAF_CHECK_EQUAL(x.codes(), "clock_skew");
+  CAF_CHECK(x.says(clock_skew, "The wall clock of n2 is 3 hours behind"));
+  x.node(2).wall_clock = 0;
+  CAF_CHECK_EQUAL(x.codes(), "");
+  x.node(1).clock = {(today + 48 * hour) << hlc_timestamp::counter_bits};
+  CAF_CHECK(x.says(clock_skew, "The log clock is 48 hours ahead of"));
+}
+
 CAF_TEST(a refused certificate has a finding with the reason) {
   healthy x;
   x.node(2).certificate_problem = "it has expired";
@@ -270,4 +285,40 @@ CAF_TEST(the page of the findings has each code with its severity) {
       CAF_FAIL("the page lacks " << row);
   }
   CAF_CHECK(to_string(upgrade_in_progress) == "upgrade_in_progress");
+}
+
+CAF_TEST(a zone that a majority depends on has a finding) {
+  auto in_zones = [](const std::vector<std::string>& zones) {
+    healthy x{zones.size()};
+    for (std::size_t i = 0; i < zones.size(); ++i)
+      x.map.roster.members[i].zone = zones[i];
+    return x;
+  };
+  CAF_CHECK_EQUAL(in_zones({"a", "b", "c"}).codes(), "");
+  CAF_CHECK_EQUAL(in_zones({"a", "", ""}).codes(), "");
+  CAF_CHECK(in_zones({"a", "b", "a"}).says(zone_majority, "0 to 2 have 2 of 3 voters in zone \"a\""));
+  CAF_CHECK(in_zones({"a", "a", "a"}).says(zone_majority, "3 of 3 voters"));
+  CAF_CHECK(in_zones({"a", "b", "c", "c"}).says(zone_majority, "2 of 4 voters in zone \"c\""));
+  auto x = in_zones({"a", "a", "b", "b", "c"});
+  CAF_CHECK_EQUAL(x.codes(), "");
+  x.place(2, {raft_id{1}, raft_id{3}, raft_id{4}});
+  CAF_CHECK(x.says(zone_majority, "Partition 2 has 2 of 3 voters in zone \"b\""));
+  x.map.roster.members[4].maintenance = true;
+  CAF_CHECK_EQUAL(x.codes(), "zone_majority member_in_maintenance"); // by severity, not by code
+}
+
+CAF_TEST(a busy leader with a much slower disk than its followers has a finding) {
+  auto with_writes = [](const std::vector<std::uint64_t>& milliseconds, double rate = 10) {
+    healthy x;
+    x.replica(1).load.operations_per_second = rate;
+    for (std::size_t i = 0; i < milliseconds.size(); ++i)
+      x.node(i + 1).wal_write_milliseconds = milliseconds[i];
+    return x;
+  };
+  CAF_CHECK(with_writes({80, 1, 2}).says(leader_disk_slow, "Partition 1 is led by n1, whose disk takes 80 ms"));
+  CAF_CHECK_EQUAL(with_writes({80, 1, 2}, 0).codes(), "");
+  CAF_CHECK_EQUAL(with_writes({19, 1, 1}).codes(), "");
+  CAF_CHECK_EQUAL(with_writes({80, 30, 30}).codes(), "");
+  CAF_CHECK_EQUAL(with_writes({80, 0, 0}).codes(), "");
+  CAF_CHECK_EQUAL(with_writes({1, 80, 1}).codes(), "");
 }

@@ -19,7 +19,7 @@ namespace lin = linearizability;
 
 constexpr std::size_t accounts = 4;
 
-/// Longer than any repetition of a request with a key, with the small jumps of the clock.
+/// Longer than any repetition of a request with a key, but shorter than the large jumps of the clock.
 constexpr auto key_retention = 35s;
 
 void expect(bool condition, const std::string& otherwise) {
@@ -186,7 +186,7 @@ public:
     auto clock = must(call(number, get_clock{}));
     auto later = clock.now();
     later.time += static_cast<std::uint64_t>(by.count()) << hlc_timestamp::counter_bits;
-    must(clock.advance(later));
+    must(detail::follow_peer_clock(clock, later));
     has_jumped = true;
   }
 
@@ -221,7 +221,7 @@ public:
   std::vector<std::string> names;
   bank_figures& sum;
   bool has_jumped = false; ///< True if a clock of the log has jumped.
-  bool repeats = true;     ///< True if requests with a key are repeated.
+  bool jumps_far = false;  ///< True if the clock may jump beyond the retention of keys.
 
 private:
   static inline bank_cluster* present = nullptr;
@@ -243,7 +243,7 @@ private:
   }
 
   attempt next_attempt() {
-    if (repeats && !attempts.empty() && draw(4) == 0)
+    if (!attempts.empty() && draw(4) == 0)
       for (auto i = 0; i < 3; ++i)
         if (auto old = attempts[attempts.size() - 1 - draw(std::min<std::size_t>(attempts.size(), 20))];
             old.has_key && now() < old.sent + 5s)
@@ -284,7 +284,7 @@ class troubled_bank : public bank_cluster {
 public:
   troubled_bank(std::uint64_t seed, bank_figures& figures)
     : bank_cluster{options_of(seed), seed % 2 == 0 ? 800ms : 6s, figures} {
-    repeats = draw(5) != 0; // the other runs have jumps of the clock beyond the retention of keys
+    jumps_far = draw(5) == 0;
   }
 
   void run() {
@@ -363,7 +363,7 @@ private:
       case 3: return silence(victim);
       case 4: return cut(any_of(up()), victim);
       case 5: ask<operation_result>(node(victim), transfer_leadership{partition, raft_id{any_of(up())}}); return;
-      case 6: return advance_clock(victim, 1ms * draw(repeats ? 2000 : 100'000));
+      case 6: return advance_clock(victim, 1ms * draw(jumps_far ? 100'000 : 2000));
       case 7: return lose<node_answer>();
       case 8: return lose<append_request>();
       case 9: return stall_and_crash_hosts();

@@ -36,6 +36,9 @@ struct fill {
 };
 KOMMANDER_FIELDS(fill, rows, row_bytes, state_bytes, answer_bytes)
 
+struct remind {};
+KOMMANDER_FIELDS(remind)
+
 struct guess {};
 KOMMANDER_FIELDS(guess)
 
@@ -78,6 +81,10 @@ struct tally {
     return std::string(x.answer_bytes, 'a');
   }
 
+  void on(const remind&, context& here) {
+    here.send_after("t", 1min, add{1});
+  }
+
   void on(const guess&) {
     try {
       sum += rows.contains(0) ? 1 : 0;
@@ -101,7 +108,7 @@ struct tally {
   }
 };
 KOMMANDER_FIELDS(tally, sum, ballast, rows, cells)
-KOMMANDER_DURABLE(tally, add, look, pass, fill, guess, vanish, edit)
+KOMMANDER_DURABLE(tally, add, remind, look, pass, fill, guess, vanish, edit)
 
 } // namespace host_app
 
@@ -161,7 +168,11 @@ struct partition_by_hand {
   std::shared_ptr<application> code = std::make_shared<application>(application{detail::describe_all<tally>()});
   store_rules rules = make_rules(code);
   rows_in_memory rows;
+  partition_id partition{1};
+  std::uint32_t version = guard_version;
   millis now = 1000h;
+  millis steady = 1h;
+  millis uncertainty = {};
   std::uint64_t numbers = 0;
   std::unique_ptr<host_state> host = new_host();
 
@@ -170,7 +181,7 @@ struct partition_by_hand {
   }
 
   std::unique_ptr<host_state> new_host(millis handler_time_max = 1h) {
-    return std::make_unique<host_state>(surroundings{partition_id{1},
+    return std::make_unique<host_state>(surroundings{partition,
                                                      code,
                                                      std::make_shared<activity>(),
                                                      [this](auto, const auto& reader) { reader(rows); },
@@ -178,7 +189,11 @@ struct partition_by_hand {
                                                      [](const auto&) { return done{}; },
                                                      std::mt19937_64{++numbers},
                                                      {},
-                                                     handler_time_max});
+                                                     handler_time_max,
+                                                     [this] {
+                                                       return partition_time{steady, version};
+                                                     },
+                                                     [this] { return uncertainty; }});
   }
 
   host_output give(host_input input) {
@@ -237,8 +252,22 @@ struct partition_by_hand {
     return sum_in(run(asked));
   }
 
+  /// Adds 1 under an idempotency key, and returns the sum.
+  std::int64_t add_once() {
+    auto asked = batch_of(ann, add{1});
+    asked.requests[0].key = "key";
+    run(asked);
+    return sum_of(ann);
+  }
+
   /// Lets time pass, and gives each due row to the host once.
   void pass_time(millis time) {
+    steady += time;
+    jump(time);
+  }
+
+  /// Does the same with only the log clock.
+  void jump(millis time) {
     now += time;
     for (const auto& [name, each] : decltype(rows.all){rows.all})
       if (each.deadline && *each.deadline < now)
@@ -336,6 +365,65 @@ CAF_TEST(a receipt outlives each copy of its batches) {
   CAF_CHECK_EQUAL(rows.all.size(), 1U);
   CAF_CHECK(run(asked).what == verdict::mistimed);
   CAF_CHECK_EQUAL(sum_of(ann), 6);
+}
+
+CAF_TEST(no jump of the log clock expires a key or a receipt) {
+  add_once();
+  auto asked = batch_of(bob, add{5});
+  run(asked);
+  for (auto i = 0; i < 3; ++i)
+    jump(48h);
+  CAF_CHECK(run(asked).what == verdict::handled);
+  CAF_CHECK_EQUAL(sum_of(bob), 5);
+  pass_time(24h - 1s);
+  jump(48h);
+  CAF_CHECK_EQUAL(add_once(), 1);
+  pass_time(2s);
+  CAF_CHECK_EQUAL(add_once(), 2);
+}
+
+CAF_TEST(the stopwatch of another partition does not expire a key) {
+  add_once();
+  partition = partition_id{2};
+  steady += 1000h;
+  host = new_host();
+  jump(48h);
+  pass_time(23h);
+  CAF_CHECK_EQUAL(add_once(), 1);
+  pass_time(2h);
+  CAF_CHECK_EQUAL(add_once(), 2);
+}
+
+CAF_TEST(rows keep their first format during an upgrade and get their guard afterwards) {
+  version = 1;
+  uncertainty = 1h;
+  add_once();
+  jump(48h);
+  run(batch_of(bob, remind{}));
+  for (const auto& [name, each] : rows.all)
+    CAF_CHECK(!unpack_guarded(each.value).guard);
+  version = guard_version;
+  jump(48h);
+  jump(48h);
+  CAF_CHECK_EQUAL(add_once(), 1);
+  pass_time(25h);
+  CAF_CHECK_EQUAL(add_once(), 2);
+}
+
+CAF_TEST(the correction of a slow log clock fires no timer early) {
+  uncertainty = 1h;
+  run(batch_of(ann, remind{}));
+  jump(1h);
+  pass_time(59s);
+  CAF_CHECK_EQUAL(sum_of(ann), 0);
+  pass_time(2s);
+  CAF_CHECK_EQUAL(sum_of(ann), 1);
+  run(batch_of(ann, remind{})); // the clock was right after all, and the timer is on time
+  pass_time(61s);
+  CAF_CHECK_EQUAL(sum_of(ann), 2);
+  run(batch_of(ann, remind{})); // downtime beyond the uncertainty counts
+  jump(1h + 61s);
+  CAF_CHECK_EQUAL(sum_of(ann), 3);
 }
 
 CAF_TEST(a late step does not find the missing record that it expects) {

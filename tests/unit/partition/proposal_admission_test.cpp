@@ -22,7 +22,7 @@ struct fixture : test::replying_replica {
     return result.value();
   }
 
-  proposal_admission part{replica, machine, callers, moves, parts};
+  proposal_admission part{replica, machine, callers, moves, parts, [](auto) {}};
 };
 
 } // namespace
@@ -62,4 +62,22 @@ CAF_TEST(the leader rolls back a proposal that is not decided in time) {
   x.tick(300ms);
   x.run([&] { x.part.expire_tickets(); });
   CAF_CHECK(!x.part.next_expiry() && x.part.list_tickets().tickets.empty() && x.script->heard.empty());
+}
+
+CAF_TEST(proposals that wait for the clock leave room for others and end with their partition) {
+  fixture x;
+  propose early{x.p, "test", bytes{std::string(300'000, 'a')}};
+  early.key = request_key::of_hash(0);
+  early.not_before = {(x.parts.clock->milliseconds(x.replica.now()) + 1000) << hlc_timestamp::counter_bits};
+  test::answer_slot<propose_result> waiting, rejected, plain;
+  for (auto* result : {&waiting, &rejected, &plain}) {
+    if (result == &plain)
+      early.not_before = {};
+    CAF_REQUIRE(x.parts.proposals->try_take(cost_of(early)));
+    x.submit(x.part, early, *result);
+  }
+  x.run([&] { x.part.admit_deferred(); });
+  CAF_CHECK(!waiting && rejected.is(status::proposal_queue_full) && plain.is(status::success));
+  x.run([&] { x.part.fail_deferred(status::stopping, "the node stops"); });
+  CAF_CHECK(waiting.is(status::stopping) && x.parts.proposals->budget().taken() == queue_cost{});
 }

@@ -30,3 +30,35 @@ CAF_TEST(a leader with a halted state machine is not ready and names the reason)
   auto shown = part.describe({});
   CAF_CHECK(!shown.ready && shown.failure == x.machine.halted()->reason && shown.applied < poison);
 }
+
+CAF_TEST(wall clocks that are wrong in different elections form no majority) {
+  using namespace std::chrono_literals;
+  constexpr std::uint64_t day = 86'400'000;
+  test::lone_replica x{{test::lone_replica::n1, test::lone_replica::n2, test::lone_replica::n3}};
+  replica_reports part{x.replica, x.machine, x.parts};
+  x.start();
+  auto vote = [&](raft_id voter, raft_term term, std::uint64_t ahead) {
+    x.run([&] {
+      vote_reply reply{false, true, wall_milliseconds() + ahead};
+      part.note_vote(voter, term, reply);
+      x.replica.step(raft_message{x.p, voter, x.n1, term, reply});
+      part.report();
+    });
+  };
+  for (auto voter : {x.n2, x.n3}) {
+    auto before = x.core.current_term();
+    for (auto i = 0; i < 1000 && x.core.current_term() == before; ++i) {
+      x.tick(50ms);
+      if (!x.core.is_leader())
+        x.run([&] { x.replica.step(raft_message{x.p, voter, x.n1, before + 1, vote_reply{true, true}}); });
+    }
+    vote(voter, x.core.current_term(), 2 * day);
+    CAF_REQUIRE(x.core.is_leader());
+    vote(x.n2, before, 2 * day); // delayed
+    CAF_CHECK(x.parts.clock->uncertainty() > 24h);
+  }
+  vote(x.n2, x.core.current_term(), 0); // a late vote settles it
+  CAF_CHECK(x.parts.clock->uncertainty() == 0ms);
+  auto time = x.parts.clock->milliseconds(x.replica.now());
+  CAF_CHECK(wall_milliseconds() - day < time && time < wall_milliseconds() + day);
+}

@@ -56,9 +56,10 @@ struct small_table {
     std::string encoded;
     byte_writer{encoded}(table);
     byte_reader in{bytes{std::move(encoded)}};
-    table = {};
+    auto before = std::exchange(table, {});
     in(table);
     CAF_REQUIRE(in.complete());
+    CAF_REQUIRE(table == before); // so the maintained indexes equal the rebuilt ones
   }
 };
 
@@ -183,6 +184,15 @@ CAF_TEST(no request is applied twice in any order of closings and restarts and s
     }
     CAF_REQUIRE(applied[0].size() > 20);
   }
+}
+
+/// With a walk of the table for each new session, this test would exceed the timeout of its suite.
+CAF_TEST(opening a session does not walk the table) {
+  small_table x{session_table{{.with_results = 100'000, .dated = 150'000}}};
+  for (std::uint64_t client = 1; client <= 250'000; ++client)
+    x.commit(client, x.table.first_sequence(x.now));
+  CAF_CHECK_EQUAL(x.table.size(), 100'000u);
+  CAF_CHECK_EQUAL(x.table.remembered(), 150'000u);
 }
 
 CAF_TEST(a reader refuses tables that no writer produces) {
