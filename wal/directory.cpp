@@ -55,15 +55,16 @@ failure_or<done> prepare_directory(const std::string& path) {
 
 std::string_view adapter_in(const std::string& path) {
   // Files that each log has from its creation on. A log that has lost one must not look like an empty directory.
-  constexpr std::pair<const char*, std::string_view> logs[] = {{"CURRENT", "rocksdb"},
-                                                               {"shard-0.sqlite", "sqlite"},
-                                                               {"segment-log", "segment"},
-                                                               {"IDENTITY", "rocksdb"},
-                                                               {"shard-1.sqlite", "sqlite"}};
+  constexpr std::pair<const char*, std::string_view> logs[] = {
+    {"CURRENT", "rocksdb"},  {"shard-0.sqlite", "sqlite"}, {"segment-log", "segment"},
+    {"IDENTITY", "rocksdb"}, {"manifest-size", "rocksdb"}, {"shard-1.sqlite", "sqlite"}};
   std::error_code ignored;
   for (const auto& [file, adapter] : logs)
     if (std::filesystem::exists(path + "/" + file, ignored))
       return adapter;
+  for (std::filesystem::directory_iterator file{path, ignored}; !ignored && file != end(file); file.increment(ignored))
+    if (file->path().extension() == ".sst" || file->path().filename() == "shard-0.sqlite-wal")
+      return file->path().extension() == ".sst" ? "rocksdb" : "sqlite";
   return {};
 }
 

@@ -139,6 +139,46 @@ bool find_in_followers(const cluster_view& view, const partition_view& partition
   return is_lagging;
 }
 
+/// Compares with the slowest follower: if that one is slow too, another leader may not help.
+void find_slow_leader(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  constexpr std::uint64_t factor = 5;
+  if (partition.led == nullptr || partition.led->load.operations_per_second == 0)
+    return; // without writes, the measurements may be old
+  auto own = view.status_of(partition.leader)->wal_write_milliseconds;
+  std::uint64_t followers = 0;
+  for (auto voter : partition.voters)
+    if (const auto* status = view.status_of(voter); status != nullptr && voter != partition.leader)
+      followers = std::max(followers, status->wal_write_milliseconds);
+  if (own < slow_write_milliseconds || followers == 0 || own < factor * followers)
+    return;
+  auto name = view.name_of(partition.leader);
+  out.add(finding_code::leader_disk_slow, partition.leader, partition.id,
+          "{is|are} led by " + name + ", whose disk takes " + std::to_string(own)
+            + " ms for a write. The followers take at most " + std::to_string(followers) + " ms.",
+          "Take other load off that disk, or replace it. Until then, move the leaders away: kommanderctl member "
+          "maintenance on "
+            + name);
+}
+
+void find_zone_majority(const cluster_view& view, const partition_view& partition, finding_list& out) {
+  if (partition.info != nullptr && partition.info->placement.phase != placement_phase::settled)
+    return; // a move passes through uneven configurations
+  auto zone_of = [&](raft_id voter) {
+    const auto* member = view.facts.map.roster.find(voter);
+    return member != nullptr ? member->zone : std::string{};
+  };
+  std::map<std::string, std::size_t> voters;
+  for (auto voter : partition.voters)
+    ++voters[zone_of(voter)];
+  for (const auto& [zone, count] : voters)
+    if (!zone.empty() && count > 1 && 2 * count >= partition.voters.size())
+      out.add(finding_code::zone_majority, {}, partition.id,
+              "{has|have} " + std::to_string(count) + " of " + std::to_string(partition.voters.size())
+                + " voters in zone \"" + zone + "\", so an outage of that zone stops writes.",
+              "Spread the voters so that each zone has fewer than half of them, which takes at least three zones. If "
+              "the cluster need not survive the loss of a zone, remove the setting zone.");
+}
+
 stall_cause cause_of(compaction_obstacle obstacle) {
   switch (obstacle) {
     case compaction_obstacle::no_durable_index:
@@ -157,6 +197,9 @@ stall_cause cause_of(compaction_obstacle obstacle) {
 void find_in_replica(const cluster_view& view, raft_id node, const partition_status& replica, finding_list& out) {
   auto id = replica.partition;
   auto where = "on " + view.name_of(node);
+  if (const auto* own = view.status_of(node); !replica.failure.empty() && replica.role != raft_role::failed
+                                              && (!own->store_failure.empty() || own->store_rebuilding))
+    return; // `store_failed` has the cause and the remedy
   if (replica.reseeding)
     return out.add(finding_code::replica_behind, node, id,
                    where + " {is|are} in a reseed, and {waits|wait} for the leader's state.",
@@ -221,6 +264,8 @@ partition_health find_in_partition(const cluster_view& view, const partition_vie
     find_missing_leader(view, partition, out);
     return partition_health::no_leader;
   }
+  find_zone_majority(view, partition, out);
+  find_slow_leader(view, partition, out);
   auto is_lagging = partition.led != nullptr && find_in_followers(view, partition, out);
   if (find_stalled_writes(view, partition, out))
     return partition_health::stalled;

@@ -8,6 +8,7 @@
 #include "actors/node/requests.hpp"
 #include "actors/node/status.hpp"
 #include "actors/node/stop_order.hpp"
+#include "actors/node/store_rebuild.hpp"
 #include "actors/node/subscribers.hpp"
 
 namespace kommander {
@@ -62,6 +63,7 @@ public:
       [this](const read_applied& x) { return feeds_.on_read(x); },
       [this](const copy_state& x) { return router_.to_replica(x); },
       [this](const copy_log& x) { return router_.to_replica(x); },
+      [this](const retain_for_client& x) { return router_.to_replica(x); },
       [this](const end_copy& x) { router_.tell_replica(x); },
       [this](const batch_tick& x) { router_.tell_replica(x); },
       [this](const delivery_tick&) {
@@ -225,9 +227,12 @@ private:
     record_.renew_start();
     logs_.measure_disks();
     alerts_.watch_disks();
+    rebuild_.tick();
     waits_.refuse_late_joins();
     waits_.end_orphaned_waits();
     router_.repeat_transfers();
+    if (const auto& why = leadership_.failure(system_partition); !why.empty())
+      send(helpers_.member, system_leader_known{false, why});
     status_.publish_metrics();
     helpers_.tick();
     waits_.answer_waits();
@@ -284,8 +289,10 @@ private:
     alerts_.wake_under_suspicion(update.partition, report, *members_.view());
     if (!update.partition) {
       send(helpers_.coordinator, system_leadership{report.ready ? std::optional{report.term} : std::nullopt,
-                                                   node_.identity->lowest_machine_version(node_.first_members)});
-      send(helpers_.member, system_leader_known{static_cast<bool>(report.leader)});
+                                                   node_.identity->lowest_machine_version(node_.first_members),
+                                                   node_.identity->lowest_format(node_.first_members)});
+      send(helpers_.member,
+           system_leader_known{static_cast<bool>(report.leader), leadership_.failure(system_partition)});
     }
     waits_.answer_waits();
   }
@@ -339,6 +346,7 @@ private:
   subscribers events_{node_, leadership_};
   whereabouts places_{node_, leadership_, members_};
   replica_alerts alerts_{node_, replicas_.running(), shares_, leadership_};
+  store_rebuild rebuild_{node_, replicas_.running(), leadership_};
   load_meter load_;
   leader_waits waits_{node_, leadership_, places_, helpers_.member};
   request_router router_{node_, replicas_.running(), leadership_, places_, helpers_};

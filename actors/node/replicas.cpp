@@ -61,6 +61,8 @@ void hosted_replicas::start_partition(partition_id id, recovered_partition found
   auto drops = machine.full;
   auto parts = parts_of(id, std::move(found), std::move(machine));
   running_replica started{{}, parts.proposals, divisible, drops};
+  if (started.store = parts.machine.store; started.store)
+    node_.disk->watch_store(started.store);
   started.actor = node_.watch(spawn_partition(node_.system(), std::move(parts)));
   addresses_.emplace(started.actor.address(), id);
   unrouted_.push_back(started.actor);
@@ -86,6 +88,7 @@ partition_parts hosted_replicas::parts_of(partition_id id, recovered_partition f
   parts.recovered = std::move(found);
   parts.maintenance = *shares_.maintenance;
   parts.seed = mixed_seed(node_.seed, node_.self.id, id);
+  parts.admission = admission_of(&node_.system(), node_.actor->id());
   parts.tails = shares_.tails;
   parts.history = shares_.history;
   parts.snapshots = shares_.snapshots;

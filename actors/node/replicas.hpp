@@ -34,6 +34,7 @@ struct running_replica {
   std::uint64_t proposed = 0;              ///< Number of entries, counted here to leave quiesced partitions alone.
   std::uint64_t proposed_before = 0;       ///< Value at the last measurement of `load_meter`.
   std::uint64_t rate = 0;                  ///< Entries per second at that measurement.
+  std::shared_ptr<detail::store_health> store = {}; ///< Null unless the state machine is a `row_store`.
 };
 
 using replica_table = std::map<partition_id, running_replica>;

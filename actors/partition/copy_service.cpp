@@ -44,6 +44,8 @@ void copy_service::handle(const copy_state& request, responder<state_part> to) {
 std::optional<state_part> copy_service::refuse(const copy_state& request) const {
   if (auto stopped = replica_.refuse_stopped())
     return state_part{stopped->code, std::move(stopped->reason)};
+  if (machine_.has_lost_state())
+    return state_part{machine_.error_status(), machine_.halted()->reason};
   if (request.offset == 0 && replica_.core().wants_state())
     return state_part{status::restore_in_progress, replica_.name() + " is in a reseed on this node: ask another node"};
   const auto& state = machine_.state();
@@ -120,6 +122,14 @@ void copy_service::fail_part(snapshot_session session) {
   for (auto& [number, copy] : copies_)
     if (copy.session == session && copy.to)
       std::exchange(copy.to, {})({status::snapshot_required, reason});
+}
+
+void copy_service::fail_state_copies(const operation_result& why) {
+  for (const auto& [number, copy] : std::exchange(copies_, {})) {
+    exports_.close(raft_id{}, copy.session);
+    if (copy.to)
+      copy.to({why.code, why.reason});
+  }
 }
 
 void copy_service::handle(const end_copy& request) {

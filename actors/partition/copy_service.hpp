@@ -53,6 +53,9 @@ public:
   /// Answers all copies of a partition that ends.
   void fail_all(status code, const std::string& reason);
 
+  /// The store has failed. A copy that waits for its state would hold back the entries, and so the rebuild.
+  void fail_state_copies(const operation_result& why);
+
 private:
   struct running_copy {
     snapshot_session session = 0;

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "actors/replicated/roster_steps.hpp"
+#include "kommander/detail/store_health.hpp"
 
 namespace kommander {
 
@@ -40,7 +41,12 @@ machine_driver::machine_driver(local_replica& replica, replica_owner& owner, con
     replica_{replica},
     owner_{owner},
     apply_times_{parts.counters->applies},
-    watch_{parts.machine_stall_timeout, replica.now()} {
+    watch_{parts.machine_stall_timeout, replica.now()},
+    reopen_{replica.id, parts.cluster, parts.disk->reserve_bytes} {
+  if (handles.store) {
+    store_epoch_ = handles.store->epoch();
+    handles.store->set_complete(replica_.id, store_epoch_, false);
+  }
   observe_state();
 }
 
@@ -51,6 +57,7 @@ void machine_driver::send_question(const caf::strong_actor_ptr& machine, caf::me
   auto take = [this, pass = std::move(answered)](cafx::message_content* content, const caf::error& reason) {
     --open_questions_;
     answered_at_ = replica_.now();
+    check_store();
     auto is_back = halted_by(halt_cause::silent) && replica_.works() && !delivery.has_given_up();
     if (is_back) {
       replica_.log.info("{}: the state machine answers again", replica_.name());
@@ -138,6 +145,8 @@ void machine_driver::on_apply_error(const caf::error& reason) {
     return;
   if (reason == caf::sec::request_receiver_down)
     return on_ended({});
+  if (has_lost_state()) // no entry is at fault
+    return;
   if (auto thrown = cafx::thrown_text(reason))
     return on_thrown(*thrown);
   // A refusal of the whole message would make replicas differ, because each has other entries in its messages.
@@ -166,7 +175,7 @@ std::optional<operation_result> machine_driver::refuse_now() const {
   if (auto stopped = replica_.refuse_stopped())
     return stopped;
   if (halt_ && core.is_leader())
-    return operation_result{status::errored, halt_->reason};
+    return halt_error();
   if (!halt_ && !restored())
     return operation_result{status::restore_in_progress,
                             replica_.name() + " still delivers the entries that were committed before the start"};
@@ -205,10 +214,83 @@ void machine_driver::observe_tickets() const {
   replica_.ticket_clock.observe({(state().milliseconds() + 1) << hlc_timestamp::counter_bits, 0}, replica_.now());
 }
 
+// -- a store that fails ---------------------------------------------------------------------------------------------
+
+void machine_driver::check_store() {
+  const auto& store = handles.store;
+  if (!store || !replica_.works())
+    return;
+  auto is_stopped = store->is_stopped();
+  auto epoch = store->epoch();
+  auto is_replaced = std::exchange(store_epoch_, epoch) != epoch;
+  if ((is_stopped || is_replaced) && stored_ != stored_state::failed)
+    lose_state(stored_state::failed,
+               "the store of this node has failed" + (is_stopped ? ": " + store->describe().failure : ""));
+  if (!is_replaced)
+    return;
+  auto opened = [this, epoch](const durable_state&) {
+    if (!replica_.works() || handles.store->is_stopped() || epoch != store_epoch_)
+      return;
+    stored_ = stored_state::missing;
+    replica_.wake();
+    if (!state().lacks() && (state().last_delivered() || delivery.is_ahead() || delivery.has_given_up()))
+      return;
+    end_rebuild(); // the failed store had nothing of this partition
+    state().lacks() ? halt_for_lack() : owner_.after_delivery();
+  };
+  // After an error, the store has failed again.
+  ask<durable_state>(handles.full, reopen_, opened, [](const caf::error&) {});
+}
+
+/// The replica keeps voting, so a single healthy replica can still lead and send its state.
+void machine_driver::lose_state(stored_state next, const std::string& why) {
+  stored_ = next;
+  is_distrusted = true;
+  replica_.step(machine_input{true});
+  halt(halt_cause::store_failed, replica_.name() + ": " + why);
+}
+
+void machine_driver::begin_rebuild() {
+  handles.store->begin_rebuild();
+  lose_state(stored_state::missing, "the store of this node lacks compacted entries, and waits for the leader's state");
+}
+
+void machine_driver::end_rebuild() {
+  is_distrusted = stored_ == stored_state::failed;
+  if (!needs_reseed())
+    return;
+  stored_ = stored_state::restoring;
+  exports_under_writes = true; // each store does, but this one may have failed before it could report that
+  resume();
+  begin_delivery();
+  replica_.step(machine_input{watch_.hangs()});
+}
+
+void machine_driver::report_complete() {
+  if (!handles.store || stored_ != stored_state::restoring || !(restored() || state().lacks()))
+    return;
+  stored_ = stored_state::complete;
+  handles.store->set_complete(replica_.id, store_epoch_, true);
+}
+
+status machine_driver::error_status() const {
+  const auto& core = replica_.core();
+  auto is_unavailable = has_lost_state() || (handles.store && !handles.store->serves(replica_.id));
+  return is_unavailable && !core.configurations().current().is_only_voter(core.options().self)
+           ? status::restore_in_progress
+           : status::errored;
+}
+
+operation_result machine_driver::halt_error() const {
+  return {error_status(), halt_->reason};
+}
+
 // -- a state machine that stops -------------------------------------------------------------------------------------
 
 void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
   const auto& core = replica_.core();
+  if (has_lost_state() && cause != halt_cause::store_failed && cause != halt_cause::ended)
+    return;
   replica_.log.error("{}", reason);
   auto ticket = at ? delivery.sent().front().ticket : hlc_timestamp{};
   halt_ = machine_halt{cause, std::move(reason), at, ticket, replica_.now(), handover_pause_min};
@@ -220,7 +302,8 @@ void machine_driver::halt(halt_cause cause, std::string reason, log_index at) {
 }
 
 void machine_driver::halt_or_fail(halt_cause cause, std::string reason) {
-  replica_.id ? replica_.fail(std::move(reason)) : halt(cause, std::move(reason));
+  if (!has_lost_state() || cause == halt_cause::ended)
+    replica_.id ? replica_.fail(std::move(reason)) : halt(cause, std::move(reason));
 }
 
 void machine_driver::halt_for_lack() {
@@ -306,7 +389,7 @@ void machine_driver::watch(const std::function<proposal_id()>& new_id) {
   } else {
     replica_.log.info("{}: the state machine answers again", replica_.name());
   }
-  replica_.step(machine_input{watch_.hangs()});
+  replica_.step(machine_input{watch_.hangs() || has_lost_state()});
 }
 
 bool machine_driver::seeks_successor() const {

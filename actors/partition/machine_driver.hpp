@@ -19,6 +19,7 @@ namespace kommander {
 enum class halt_cause : std::uint8_t {
   thrown,         ///< It has thrown at an entry.
   refused_import, ///< It has refused data that move here.
+  store_failed,   ///< Its store has failed, or lacks the state of this replica.
   silent,  ///< It does not answer, but may continue. This cause and the following ones occur in partition 0 only.
   ended,   ///< Its actor has ended.
   lacking, ///< It lacks entries that no log holds.
@@ -172,8 +173,12 @@ public:
   void halt_for_lack();
 
   void resume() noexcept {
-    halt_.reset();
+    if (!has_lost_state())
+      halt_.reset();
   }
+
+  /// Returns the response to requests during a halt.
+  [[nodiscard]] operation_result halt_error() const;
 
   /// The actor of the state machine has ended. `why` is the end of the sentence.
   void on_ended(const std::string& why);
@@ -213,6 +218,32 @@ public:
     is_abandoned_ = true;
   }
 
+  // -- a store that fails (actors/store/failures.md) ---------------------------------------------------------------
+
+  /// Halts if the store has failed, and opens the partition again in the database that has replaced it.
+  void check_store();
+
+  /// Halts until the leader's state arrives, because the store lacks compacted entries.
+  void begin_rebuild();
+
+  /// The store has this replica's state again, unless it has failed meanwhile.
+  void end_rebuild();
+
+  /// Tells the store once that its rows may be read.
+  void report_complete();
+
+  /// True from a failure of the store until it has this replica's state again.
+  [[nodiscard]] bool has_lost_state() const noexcept {
+    return stored_ == stored_state::failed || needs_reseed();
+  }
+
+  [[nodiscard]] bool needs_reseed() const noexcept {
+    return stored_ == stored_state::missing;
+  }
+
+  /// Returns the status for a request that the state machine has failed. Callers retry elsewhere if the store is at fault.
+  [[nodiscard]] status error_status() const;
+
   const machine_handle& handles;
   delivery_core delivery;
   std::uint64_t state_bytes = 0;      ///< Last report of the state machine. 0: none since its last step or snapshot.
@@ -223,6 +254,9 @@ public:
   bool exports_under_writes = false;  ///< As in `durable_state`.
 
 private:
+  enum class stored_state : std::uint8_t { restoring, complete, failed, missing };
+
+  void lose_state(stored_state next, const std::string& why);
   void send_question(const caf::strong_actor_ptr& machine, caf::message question, cafx::answer_handler answered);
   void on_stopped(const applied& reply);
   void on_thrown(const std::string& thrown);
@@ -243,6 +277,9 @@ private:
   std::optional<machine_halt> halt_;
   sent_entry last_skip_;
   map_version published_map_;
+  get_durable_index reopen_;
+  stored_state stored_ = stored_state::restoring;
+  std::uint64_t store_epoch_ = 0;
 };
 
 } // namespace kommander

@@ -73,7 +73,7 @@ struct peer_suspected {
   raft_id peer;
 };
 
-/// A disk of this node has become low or full.
+/// A disk of this node has become low or full, or its store has failed or was replaced.
 struct disk_worsened {};
 
 /// The map has a higher version of the state machine than before.
@@ -115,8 +115,8 @@ using partition_actor =
               void(peer_suspected), void(disk_worsened), void(machine_version_rose), void(maintenance_changed),
               void(ticket_alarm), void(partition_stop), void(wal_written), void(wal_compacted), void(wal_read_done),
               void(batch_tick), state_part(copy_state), void(end_copy), void(snapshot_turn), log_part(copy_log),
-              applied_page(read_applied), void(feed_turn), operation_result(finish_feeds), void(flush_output),
-              operation_result(reseed)>;
+              operation_result(retain_for_client), applied_page(read_applied), void(feed_turn),
+              operation_result(finish_feeds), void(flush_output), operation_result(reseed)>;
 
 // -- set-up -------------------------------------------------------------------------------------------------------
 
@@ -128,7 +128,8 @@ struct partition_parts : partition_settings {
   bool incomplete = false; ///< True if the log may lack acknowledged entries, in addition to the damage in `recovered`.
   partition_info birth;    ///< The partition as it was created.
   std::uint64_t seed = 1;  ///< Seed of the random election timeouts.
-  std::vector<raft_id> maintenance; ///< Members in maintenance, ascending.
+  std::vector<raft_id> maintenance;                                ///< Members in maintenance, ascending.
+  admission_ptr admission = std::make_shared<admission_control>(); ///< Shared with the ports.
   std::shared_ptr<node_budget> tails = std::make_shared<node_budget>(queue_cost{});   ///< Shared by the partitions.
   std::shared_ptr<node_budget> history = std::make_shared<node_budget>(queue_cost{}); ///< The same.
   std::shared_ptr<snapshot_gate> snapshots = std::make_shared<snapshot_gate>(1, 0);   ///< The same.

@@ -92,6 +92,9 @@ control_result range_mover::result_of(const core_reply& reply) {
     return {status::replication_failed, reply.index, result.leader, "this replica has installed a snapshot meanwhile"};
   if (machine_.halted_by(halt_cause::refused_import) && reply.index > machine_.delivery.handled())
     return import_refusal();
+  if (replica_.id && machine_.has_lost_state()
+      && reply.index > machine_.delivery.handled()) // nothing has verified the step
+    return {status::replication_failed, reply.index, result.leader, machine_.halted()->reason};
   if (auto outcome = machine_.delivery.take_outcome(reply.index)) {
     result.code = outcome->code;
     result.reason = std::move(outcome->reason);
@@ -135,7 +138,7 @@ void range_mover::deliver(const entry& step) {
 /// Another replica may have accepted the part, so the operation may still be committed. This replica would then serve
 /// the keys without their data. So its state machine stops here, and a restart delivers the part again.
 void range_mover::on_import_refused(refused_part part) {
-  if (!replica_.works())
+  if (!replica_.works() || machine_.has_lost_state())
     return machine_.on_apply_error(error_of({status::errored, part.reason})); // lets a stop continue
   auto reason = "the state machine has refused data that move to " + replica_.name() + " (entry "
                 + to_string(part.index) + "): " + part.reason + ". Unless operation " + to_string(part.operation)
@@ -238,8 +241,12 @@ void range_mover::ask_range(const waiting_export& next) {
   };
   auto refused = [=, this](const caf::error& reason) {
     if (goes_on())
-      export_->failed(
-        {status::errored, {}, machine_name() + " has refused export_range: " + machine_.text_of(reason), {}, {}, {}});
+      export_->failed({machine_.error_status(),
+                       {},
+                       machine_name() + " has refused export_range: " + machine_.text_of(reason),
+                       {},
+                       {},
+                       {}});
     continue_exports();
   };
   export_range wanted{next.request.what,

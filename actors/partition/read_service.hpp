@@ -49,7 +49,7 @@ private:
     if (replica_.core().wants_state())
       return {{status::restore_in_progress, replica_.name() + " is in a reseed on this node; ask another node"}};
     if (machine_.halted())
-      return {{status::errored, machine_.halted()->reason}};
+      return machine_.halt_error();
     if (policy > read_policy::local)
       return {{status::invalid_argument, "the read policy is unknown; it must be leader, follower or local"}};
     return std::nullopt;
@@ -82,7 +82,7 @@ private:
       to(std::move(result));
     };
     auto refused = [=, this](const caf::error& why) mutable {
-      result.code = status::errored;
+      result.code = machine_.error_status();
       result.reason = "the state machine has refused the query: " + machine_.text_of(why);
       to(std::move(result));
     };

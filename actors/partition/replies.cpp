@@ -150,7 +150,7 @@ bool replies::reader::answer(replies& from, const core_reply& reply) const {
     return true;
   }
   if (is_early)
-    replica.refuse(to, {status::errored, machine.halted()->reason});
+    replica.refuse(to, machine.halt_error());
   else if (auto changed = reply.code == status::success ? replica.refuse_term(expected_term) : std::nullopt)
     replica.refuse(to, std::move(*changed));
   else if (auto moved = has_keys ? machine.state().owner().refusal(key_hash, expected) : std::nullopt)

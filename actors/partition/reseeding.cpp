@@ -12,6 +12,9 @@ constexpr int leaderless_timeouts_max = 12;
 /// Maximum snapshots of one reseed. It counts only after `snapshot_step_timeout`: a slow leader first sends old states.
 constexpr std::size_t reseed_sessions_max = 5;
 
+/// Time between a rejected reseed of a rebuild and the next attempt.
+constexpr std::chrono::seconds rebuild_backoff{3};
+
 constexpr auto silent_machine_text =
   "its state machine does not answer. Repeat the request when it does, or restart the node";
 
@@ -48,6 +51,9 @@ std::optional<operation_result> reseeding::refuse() const {
              "the cause and restart the node, or restore a backup"}};
   if (machine_.halted_by(halt_cause::ended))
     return {{status::errored, "its state machine has ended. Restart the node first"}};
+  if (machine_.has_lost_state() && !machine_.needs_reseed())
+    return {{status::storage_failed, "the whole store of this node has failed. The node rebuilds it by itself; the "
+                                     "finding store_failed names what it waits for"}};
   if (machine_.blocks_import())
     return {{status::errored, silent_machine_text}};
   return std::nullopt;
@@ -129,8 +135,11 @@ void reseeding::note_chunk(const snapshot_chunk& chunk) {
 void reseeding::tick() {
   const auto& core = replica_.core();
   auto now = replica_.now();
-  if (core.leader_id() && !core.is_leader())
+  if (core.leader_id() && !core.is_leader()) {
     led_at_ = now;
+    if (stage_ == stage::none && machine_.needs_reseed() && now >= retry_at_)
+      ask_leader();
+  }
   if (stage_ == stage::receiving && now - led_at_ >= leaderless_timeouts_max * core.options().end_election_timeout)
     give_up(status::insufficient_voters, "no other replica leads it" + replica_.links.silent_text()
                                            + ". Start the other nodes, and repeat the request");
@@ -150,6 +159,7 @@ void reseeding::give_up(status code, const std::string& why) {
   replica_.step(reseed_input{false});
   if (core.wants_state())
     return; // the state machine has the last part, and its answer decides
+  retry_at_ = replica_.now() + rebuild_backoff;
   auto reason = replica_.name() + " keeps its state: " + why;
   replica_.log.warn("reseed refused; {}", reason);
   answer_all(code, reason);

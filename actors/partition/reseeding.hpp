@@ -35,7 +35,7 @@ public:
   /// Ends a reseed with snapshots that begin again and again.
   void note_chunk(const snapshot_chunk& chunk);
 
-  /// Answers late callers, and ends a reseed without another leader, or with a silent state machine.
+  /// Starts the reseed for a rebuilt store. Answers late callers, and ends a reseed without another leader, or with a silent state machine.
   void tick();
 
   void answer_all(status code, const std::string& reason);
@@ -61,6 +61,7 @@ private:
   std::vector<caller> callers_;
   time_point led_at_{}; ///< Last time with another node as the leader.
   time_point asked_at_{};
+  time_point retry_at_{};
   snapshot_session session_ = 0; ///< Last snapshot that has begun to arrive.
   std::size_t sessions_ = 0;     ///< Their number in this reseed.
   write_sequence awaited_;       ///< Write with the new kept state.

@@ -279,7 +279,6 @@ void snapshot_transfer::finish_import() {
   if (imports_alone_)
     machine_.tell(abort_import{replica_.id, session});
   import_.close();
-  machine_.is_distrusted = false;
   counters_.snapshots_installed.add();
   compactor_.install(std::move(state));
   copies_.pass_over(at);
@@ -287,6 +286,7 @@ void snapshot_transfer::finish_import() {
   machine_.observe_state();
   replica_.log.info("{}: installed the leader's snapshot as of index {}", replica_.name(), at.value());
   replica_.step(snapshot_imported_input{session, true});
+  machine_.end_rebuild();
   if (!std::exchange(imports_alone_, false)) {
     machine_.resume(); // the snapshot covers the entry at which the state machine had stopped
     machine_.begin_delivery();

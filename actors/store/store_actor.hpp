@@ -5,9 +5,13 @@
 
 namespace kommander::row_storage {
 
+/// Work of the store that belongs to no partition.
+enum class chore : std::uint8_t { sync, scrub, replace_database, remove_failed_files };
+
 /// Ends a pause of its receiver.
 struct alarm {
-  time_span at = {}; ///< Names the pause.
+  time_span at = {};        ///< Names the pause.
+  chore what = chore::sync; ///< Only for the state machine.
 };
 
 using store_actor = cafx::extended<divisible_state_machine, due_work(find_due), void(alarm)>;

@@ -48,7 +48,7 @@ failure_or<done> check_halves(const options& line, const data_dir& files) {
   if (needs_store && !std::filesystem::is_directory(files.store(), ignored))
     return files.unusable("it has a log, but no folder '" + files.store()
                           + "'. Bring the store back. If it is lost and other members have the data, "
-                            "empty the directory and replace the node; see handbook/data-directory.md");
+                            "create it empty: the node then rebuilds it; see handbook/failed-store.md");
   return done{};
 }
 

@@ -180,7 +180,7 @@ failure_or<done> remove_unfinished_segments(segment_disk& disk, const std::strin
     auto content =
       std::string_view{begin}.substr(std::min(begin.size(), (*found)->header.generation == 0 ? 0 : header_bytes));
     if (content.find_first_not_of('\0') != std::string_view::npos)
-      return failure{status::storage_failed, "the log in '" + path + "' cannot be opened: its file 'segment-log' is "
+      return failure{status::storage_failed, "the log in '" + path + "' is damaged: its file 'segment-log' is "
                                                + "missing, but file '" + name + "' has content"};
     if (auto error = disk.remove(name); error != 0)
       return disk_failure(name, "removed", error);

@@ -22,6 +22,24 @@ failure refusal(const std::string& path, const std::string& why) {
   return {status::storage_failed, "the log in '" + path + "' cannot be opened: " + why};
 }
 
+/// SQLite would replace a lost database file by an empty one, and delete its write-ahead file.
+failure_or<done> check_lost_files(const std::string& path, std::uint32_t shards) {
+  auto has_content = [](const std::string& file) {
+    return std::filesystem::is_regular_file(file) && !std::filesystem::is_empty(file);
+  };
+  auto was_complete = has_content(path + "/" + end_mark_file) && has_content(file_of(path, 1));
+  for (std::uint32_t i = 0; i < shards; ++i)
+    if (auto file = file_of(path, i);
+        !has_content(file)
+        && ((was_complete && (i == 0 || std::filesystem::exists(file))) || has_content(file + "-wal")))
+      return refusal(path, "it is damaged: its file '" + file + "' is missing or empty, but '"
+                             + (was_complete && i == 0 ? file_of(path, 1)
+                                : was_complete         ? path + "/" + end_mark_file
+                                                       : file + "-wal")
+                             + "' shows that the log was in use");
+  return done{};
+}
+
 } // namespace
 
 failure_or<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const sqlite_wal_options& options,
@@ -37,6 +55,8 @@ failure_or<std::unique_ptr<wal>> sqlite_log::open(const std::string& path, const
     auto lock = directory_lock::acquire(path);
     if (!lock)
       return lock.error();
+    if (auto complete = check_lost_files(path, options.shards); !complete)
+      return complete.error();
     std::unique_ptr<sqlite_log> log{new sqlite_log{path, std::move(*lock)}};
     if (auto opened = log->open_shards(options, vfs); !opened)
       return opened.error();

@@ -1,4 +1,4 @@
-/// Finds damage at which RocksDB would never return from `DB::Open`. Free of CAF and of RocksDB's headers.
+/// Finds damage at which RocksDB would never return from `DB::Open`, or would delete data. Free of CAF and of RocksDB's headers.
 ///
 /// Its manifests and log files consist of blocks of 32 KiB with fragments: checksum (4), length (2), type (1), payload. If one flipped
 /// bit gives a fragment the type of a recycled file, RocksDB 9.10 reads this fragment again without end. The library recycles no files.
@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
 
 namespace kommander::detail {
 
@@ -31,10 +32,40 @@ inline bool has_recycled_fragment(const std::filesystem::path& file) {
   return false;
 }
 
-/// Returns the error for a present manifest with such a fragment, which names the file. Empty: there is none.
+/// Stores the name and the synced size of the manifest. RocksDB takes a shortened manifest for the result of a crash, and deletes
+/// the files that it no longer names. The record needs no sync, because it may lag. Its repetition reveals a torn write.
+template <class Database>
+void record_manifest_size(Database& db) {
+  std::vector<std::string> names;
+  std::uint64_t size = 0;
+  if (!db.GetLiveFiles(names, &size, false).ok())
+    return;
+  for (const auto& name : names)
+    if (name.starts_with("/MANIFEST-")) {
+      auto path = db.GetName() + "/manifest-size";
+      std::ofstream file{path, std::ios::in}; // does not truncate, so it needs no space
+      if (!file)
+        file.open(path);
+      auto line = name.substr(1) + " " + std::to_string(size) + "\n";
+      file << line << line;
+    }
+}
+
+/// Returns the error for a manifest that is lost, shortened or has such a fragment. It names the file. Empty: there is none.
 inline std::string damage_in_manifest(const std::filesystem::path& folder) {
-  std::string name;
+  if (!std::filesystem::exists(folder / "CURRENT"))
+    for (const auto& file : std::filesystem::directory_iterator{folder})
+      if (auto kind = file.path().extension();
+          kind == ".sst" || kind == ".blob" || (kind == ".log" && file.path().stem().native().starts_with('0')))
+        return "Corruption: the file " + (folder / "CURRENT").string() + " is missing";
+  std::string name, recorded, recorded_again;
+  std::uint64_t size = 0, size_again = 0;
   std::ifstream{folder / "CURRENT"} >> name;
+  std::ifstream{folder / "manifest-size"} >> recorded >> size >> recorded_again >> size_again;
+  if (std::error_code unknown; recorded == name && recorded_again == name && size == size_again
+                               && std::filesystem::file_size(folder / name, unknown) < size)
+    return "Corruption: the file " + (folder / name).string() + " is shorter than the " + std::to_string(size)
+           + " bytes that were durable";
   if (!name.starts_with("MANIFEST-") || !has_recycled_fragment(folder / name))
     return {};
   return "Corruption: the file " + (folder / name).string() + " has a record with a wrong type";

@@ -77,6 +77,8 @@ CAF_TEST(a partition continues after a full disk at each operation) {
       CAF_REQUIRE(patiently([&] { return x.at().handle(numbered(i)); }).results.size() == 1);
       thrown_by([&] { x.shared->db.sync(); }); // the next write gets the error
       CAF_REQUIRE(count_rows(x.list()) == i);
+      if (i == 1)
+        x.shared->db.snapshot().reset(); // starts a compaction, whose error races with the next flush
     }
     auto all = x.snapshot().data;
     import_state first{two, 1, log_index{entries}, 0, all.slice(0, 7000), false};
@@ -183,5 +185,7 @@ CAF_TEST(rules that catch an error of the disk do not decide the entry) {
   damage.Put(row_storage::joined('p', one.value(), "0r", std::uint32_t{1}, "k"), "\xff");
   x.shared->db.write(damage);
   CAF_CHECK(contains(thrown_by([&] { x.apply(1, {{verb::get, "k"}}); }), "damaged row"));
+  CAF_CHECK(x.shared->db.health->is_stopped());
+  x.restart();
   CAF_CHECK(!x.open().index);
 }

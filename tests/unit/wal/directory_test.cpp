@@ -207,3 +207,22 @@ CAF_TEST(the remains of a log count as a log but other files do not ) {
     CAF_CHECK(may_hold_log(directory / name));
   }
 }
+
+CAF_TEST(a log with a lost or emptied metadata file is refused without a change) {
+  quiet silent;
+  const std::pair<const char*, const char*> cases[] = {
+    {"rocksdb", "CURRENT"}, {"rocksdb", "MANIFEST"}, {"segment", "segment-log"}, {"sqlite", "shard-0.sqlite"}};
+  for (const auto& [adapter, prefix] : cases)
+    for (auto is_removed : {true, false}) {
+      CAF_MESSAGE(prefix << (is_removed ? " is removed" : " is empty"));
+      temporary_directory directory{true};
+      auto log = open(wal_by_name(adapter, directory / "log"));
+      write(*log, append(1, 1, 3, 1));
+      auto damaged = image_of(directory / "log");
+      auto file = damaged.lower_bound(prefix);
+      is_removed ? void(damaged.erase(file)) : file->second.clear();
+      restore(directory / "copy", damaged);
+      CAF_CHECK(!wal_by_name(adapter, directory / "copy")() && !wal_by_name("auto", directory / "copy")());
+      CAF_CHECK(image_of(directory / "copy") == damaged);
+    }
+}

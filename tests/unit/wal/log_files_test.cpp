@@ -36,6 +36,7 @@ std::vector<std::size_t> records_of(const std::string& file) {
 std::string complaint_about(const image& files) {
   temporary_directory directory{true};
   restore(directory / "log", files);
+  std::ofstream{directory / "log" + "/CURRENT"} << "MANIFEST-000005\n";
   auto checked = check_log_files(directory / "log");
   return checked ? std::string{} : checked.error().message;
 }

@@ -1,0 +1,90 @@
+#include "actors/store/scrub.hpp"
+
+#include <rocksdb/convenience.h>
+#include <rocksdb/file_checksum.h>
+
+#include <filesystem>
+#include <map>
+#include <random>
+#include <utility>
+
+#include "kommander/detail/checked_iterator.hpp"
+
+namespace kommander::row_storage {
+
+namespace {
+
+struct live_file {
+  std::string name;
+  std::uint64_t bytes = 0;
+  std::string checksum; ///< Empty in the files of release 0.9.0.
+};
+
+/// Returns the table and blob files by their numbers, the newest first.
+auto live_files(rocksdb::DB& db) {
+  rocksdb::ColumnFamilyMetaData all;
+  db.GetColumnFamilyMetaData(&all);
+  std::map<std::uint64_t, live_file, std::greater<>> found;
+  for (const auto& level : all.levels)
+    for (const auto& file : level.files)
+      found[file.file_number] = {file.relative_filename, file.size, file.file_checksum};
+  for (const auto& file : all.blob_files)
+    found[file.blob_file_number] = {file.blob_file_name, file.blob_file_size, file.checksum_value};
+  return found;
+}
+
+rocksdb::Status verify_checksum(rocksdb::Env& env, const std::string& path, const std::string& expected) {
+  auto sum = rocksdb::GetFileChecksumGenCrc32cFactory()->CreateFileChecksumGenerator({});
+  std::unique_ptr<rocksdb::SequentialFile> file;
+  auto outcome = env.NewSequentialFile(path, &file, {});
+  std::string buffer(std::size_t{256} << 10, '\0');
+  for (rocksdb::Slice part;
+       outcome.ok() && (outcome = file->Read(buffer.size(), &part, buffer.data())).ok() && !part.empty();)
+    sum->Update(part.data(), part.size());
+  sum->Finalize();
+  return !outcome.ok() || sum->GetChecksum() == expected
+           ? outcome
+           : rocksdb::Status::Corruption("file checksum mismatch in " + path);
+}
+
+} // namespace
+
+std::optional<scrubber::progress> scrubber::step(rocksdb::DB& db) {
+  auto files = live_files(db);
+  auto next = files.upper_bound(below_);
+  // The pass over a large store may outlast each run of its node, and would then never reach the old files.
+  if (constexpr std::size_t many = 256; !std::exchange(has_begun_, true) && files.size() > many)
+    std::advance(next, std::random_device{}() % files.size());
+  if (next == files.end() && next_key_)
+    return read_values(db);
+  below_ = next != files.end() ? next->first : UINT64_MAX;
+  if (next == files.end())
+    return std::nullopt;
+  const auto& file = next->second;
+  auto path = db.GetName() + "/" + std::filesystem::path{file.name}.filename().string();
+  if (file.checksum.empty() && path.ends_with(".blob")) {
+    next_key_.emplace();
+    return progress{};
+  }
+  rocksdb::Options uncached;
+  uncached.env = db.GetEnv();
+  auto outcome = file.checksum.empty() ? rocksdb::VerifySstFileChecksum(uncached, {}, path)
+                                       : verify_checksum(*db.GetEnv(), path, file.checksum);
+  if (!outcome.ok() && !live_files(db).contains(below_)) // a compaction has deleted it meanwhile
+    outcome = {};
+  return progress{outcome, file.bytes};
+}
+
+/// Each value in a blob file also has a checksum of its own, which RocksDB verifies only when it reads the value.
+scrubber::progress scrubber::read_values(rocksdb::DB& db) {
+  rocksdb::ReadOptions options;
+  options.fill_cache = false;
+  auto each = detail::checked_iterator(db, options);
+  std::uint64_t size = 0;
+  for (each->Seek(*next_key_); each->Valid() && size < scrub_bytes_per_second; each->Next())
+    size += each->key().size() + each->value().size();
+  next_key_ = each->Valid() ? std::optional{each->key().ToString()} : std::nullopt;
+  return {each->status(), size};
+}
+
+} // namespace kommander::row_storage

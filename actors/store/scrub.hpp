@@ -1,0 +1,39 @@
+/// Finds damage in files that no request reads, with RocksDB's checksums.
+///
+/// `DB::VerifyFileChecksums` reads a whole database in one call, which can be neither paced nor interrupted. So the scrub
+/// makes the same comparison for one file at a time.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+namespace kommander::row_storage {
+
+/// Time before each pass over all files.
+inline constexpr std::chrono::seconds scrub_pass_delay{30};
+
+/// Average read rate within a pass: 337 GiB a day.
+inline constexpr std::uint64_t scrub_bytes_per_second = std::uint64_t{4} << 20;
+
+class scrubber {
+public:
+  struct progress {
+    rocksdb::Status outcome;
+    std::uint64_t bytes = 0;
+  };
+
+  /// Verifies the next file. Unset: the pass has ended, and the next call begins another one.
+  std::optional<progress> step(rocksdb::DB& db);
+
+private:
+  progress read_values(rocksdb::DB& db);
+
+  bool has_begun_ = false;
+  std::uint64_t below_ = UINT64_MAX;    ///< File numbers descend, so that a pass ends under any load.
+  std::optional<std::string> next_key_; ///< Set if this pass has met a blob file without a checksum.
+};
+
+} // namespace kommander::row_storage

@@ -1,0 +1,104 @@
+/// The state "this node's store has failed", shared by the store, its node and the replicas. Thread-safe, and free of CAF.
+///
+/// actors/store/failures.md describes the transitions.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <string>
+
+#include "kommander/types.hpp"
+
+namespace kommander::detail {
+
+class store_health {
+public:
+  struct report {
+    std::string failure;        ///< First error of the current database. Empty: none.
+    std::string blocker;        ///< Why the rebuild cannot start, and the remedy. Empty: not known.
+    bool is_rebuilding = false; ///< True while a replica may still lack its state.
+    std::uint64_t rebuilds = 0; ///< Number of finished rebuilds.
+  };
+
+  // The store sets both before it shares this object. They do not block.
+  std::function<void()> replace_database;    ///< Tries to set a stopped database aside, and to create an empty one.
+  std::function<void()> remove_failed_files; ///< Deletes the databases that were set aside.
+
+  [[nodiscard]] report describe() const {
+    std::lock_guard guard{mutex_};
+    return state_;
+  }
+
+  /// True if the store rejects all work.
+  [[nodiscard]] bool is_stopped() const noexcept {
+    return is_stopped_;
+  }
+
+  /// Returns how often an empty database has replaced a failed one.
+  [[nodiscard]] std::uint64_t epoch() const noexcept {
+    return epoch_;
+  }
+
+  /// True if the rows of this partition may be read.
+  [[nodiscard]] bool serves(partition_id id) const {
+    std::lock_guard guard{mutex_};
+    return !is_stopped_ && (!state_.is_rebuilding || complete_.contains(id));
+  }
+
+  /// Records damage that no request has met. The store keeps serving, because it may be the last copy.
+  void note_damage(const std::string& what) {
+    std::lock_guard guard{mutex_};
+    if (state_.failure.empty())
+      state_.failure = what;
+  }
+
+  void stop(const std::string& why) {
+    note_damage(why);
+    is_stopped_ = true;
+  }
+
+  void note_blocker(const std::string& why) {
+    std::lock_guard guard{mutex_};
+    state_.blocker = why;
+  }
+
+  void note_replaced() {
+    std::lock_guard guard{mutex_};
+    state_ = {{}, {}, true, state_.rebuilds};
+    complete_.clear();
+    ++epoch_; // first, so that whoever reads `is_stopped` and then `epoch` misses no failure
+    is_stopped_ = false;
+  }
+
+  void begin_rebuild() {
+    std::lock_guard guard{mutex_};
+    state_.is_rebuilding = true;
+  }
+
+  /// A replica reports whether the database of this epoch has its state.
+  void set_complete(partition_id id, std::uint64_t of_epoch, bool is_complete) {
+    std::lock_guard guard{mutex_};
+    if (is_complete && of_epoch == epoch_)
+      complete_.insert(id);
+    else
+      complete_.erase(id);
+  }
+
+  void end_rebuild() {
+    std::lock_guard guard{mutex_};
+    state_.is_rebuilding = false;
+    ++state_.rebuilds;
+  }
+
+private:
+  mutable std::mutex mutex_;
+  report state_;
+  std::set<partition_id> complete_;
+  std::atomic<bool> is_stopped_{false};
+  std::atomic<std::uint64_t> epoch_{0};
+};
+
+} // namespace kommander::detail

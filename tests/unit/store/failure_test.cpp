@@ -1,0 +1,407 @@
+/// A store that fails: its detection, the rebuild from other replicas, its limits, and refused starts.
+#define CAF_SUITE store_failure
+
+#include <caf/test/unit_test.hpp>
+
+#include "tests/support/cluster/test_cluster.hpp"
+#include "tests/unit/store/direct_store.hpp"
+#include "tests/unit/store/threaded_store.hpp"
+#include "tests/unit/wal/support.hpp"
+
+using namespace store_test;
+using namespace std::chrono_literals;
+using kommander::test::contains;
+namespace fs = std::filesystem;
+
+namespace {
+
+/// Large enough for a blob file.
+const std::string large_value = "large-value" + std::string(5000, 'x');
+
+/// Flips a bit of this text in each file that has it.
+void flip_bit(const std::string& directory, const std::string& text = "large-value") {
+  auto flips = 0;
+  for (const auto& [name, content] : wal_test::image_of(directory))
+    if (auto at = content.find(text); at != std::string::npos) {
+      std::fstream{directory + "/" + name}.seekp(static_cast<std::streamoff>(at)).put(static_cast<char>(text[0] ^ 1));
+      ++flips;
+    }
+  CAF_REQUIRE(flips > 0);
+}
+
+/// Each store has `large_value` in partition 1, and the logs no longer do.
+class damaged_cluster : public cluster_test::test_cluster {
+public:
+  explicit damaged_cluster(std::size_t nodes = 3, std::uint64_t seed = 1)
+    : test_cluster{
+      [this](caf::actor_system& in, std::size_t number) {
+        scheduler.settle();
+        machine_handle made = open_store(in, {directory(number), least_memory, false}, script_rules()).value();
+        health[number] = made.store;
+        return made;
+      },
+      {.nodes = nodes, .partitions = 3, .seed = seed, .adjust = [](raft_config& config) {
+         config.compact_every_operations = 4;
+         config.history_bytes_max = 0;
+       }}} {
+    start_all();
+    write("large", large_value);
+    write("other", "partition", key_hash_max);
+    for (auto i = 0; i < 12; ++i) {
+      write("small", std::to_string(i));
+      scheduler.run_for(150ms);
+    }
+    scheduler.run_for(10s);
+    move_leader(one, 1);
+    require(status_of(1).first > log_index{4}, "the log is compacted");
+  }
+
+  ~damaged_cluster() override {
+    health.clear();
+    end(); // the stores use `disk_`
+  }
+
+  [[nodiscard]] std::string directory(std::size_t number) const {
+    return disk_ / std::to_string(number);
+  }
+
+  void write(const std::string& name, const std::string& value, std::uint32_t key_hash = 1) {
+    propose_surely(request_key::of_hash(key_hash), "script", std::string{encode(script{put(name, value)}).view()});
+  }
+
+  /// Reads the node's own copy, and requires the right value or an error.
+  bool serves(std::size_t number) {
+    query local{one, bytes{"large"}};
+    local.policy = read_policy::local;
+    local.forward = false;
+    auto found = answer(number, local);
+    require(found.code != status::success || found.answer.view() == "large=" + large_value + " ", "a read is right");
+    return found.code == status::success;
+  }
+
+  void damage(std::size_t number) {
+    flip_bit(directory(number));
+    require(!serves(number), "the read meets the damage");
+  }
+
+  node_status state(std::size_t number) {
+    return answer(number, get_status{});
+  }
+
+  void await_rebuild(std::size_t number, std::uint64_t count = 1) {
+    wait_until([&] { return health[number]->describe().rebuilds == count; }, "the store is rebuilt");
+    scheduler.settle();
+    require(state(number).store_failure.empty() && !fs::exists(directory(number) + "/failed-1"), "the failure is over");
+  }
+
+  void await_blocker(std::size_t number, const std::string& text) {
+    scheduler.run_for(20s);
+    require(contains(state(number).store_failure, text), "the status has " + text + ": " + state(number).store_failure);
+    require(!fs::exists(directory(number) + "/failed-1"), "the files stay");
+  }
+
+  void restart(std::size_t number) {
+    crash(number);
+    require(start(number).ok(), "the node starts");
+  }
+
+  std::map<std::size_t, std::shared_ptr<kommander::detail::store_health>> health;
+
+private:
+  test::temporary_directory disk_{true};
+};
+
+/// Fails all renames from a given one on.
+struct interrupted_env final : rocksdb::EnvWrapper {
+  interrupted_env() : EnvWrapper{rocksdb::Env::Default()} {}
+
+  rocksdb::Status RenameFile(const std::string& from, const std::string& to) override {
+    return renames_left-- > 0 ? target()->RenameFile(from, to) : rocksdb::Status::IOError("crash");
+  }
+
+  std::atomic<int> renames_left{1000};
+};
+
+/// Returns the failure after one pass.
+std::string scrub_all(row_storage::database& db) {
+  while (db.scrub() != row_storage::scrub_pass_delay) {
+  }
+  return db.health->describe().failure;
+}
+
+} // namespace
+
+CAF_TEST(a leader that cannot read hands over and is rebuilt without serving from the empty store) {
+  damaged_cluster x;
+  x.lose<snapshot_chunk>();
+  x.damage(1);
+  for (auto i = 0; i < 100; ++i, x.scheduler.run_for(50ms))
+    CAF_REQUIRE(!x.serves(1));
+  CAF_CHECK(x.leader_of(one) != 1 && x.state(1).store_rebuilding && fs::exists(x.directory(1) + "/failed-1/CURRENT"));
+  CAF_CHECK(!x.answer(1, get_diagnosis{}).is_ready());
+  CAF_CHECK(std::ranges::count(x.answer(2, get_diagnosis{}).findings, finding_code::store_failed, &finding::code) == 1);
+  x.write("small", "meanwhile");
+  x.lose<>();
+  x.await_rebuild(1);
+  CAF_CHECK(x.serves(1) && x.state(1).store_rebuilds == 1);
+  x.check_replicas();
+  for (std::uint64_t id = 0; id <= 3; ++id)
+    x.move_leader(partition_id{id}, 1);
+  x.write("idle", "so far", key_hash_max / 2);
+  x.check_replicas();
+  CAF_CHECK(x.answer(1, get_diagnosis{}).is_ready());
+}
+
+CAF_TEST(damage that an entry meets is no rejection and ends in a rebuild) {
+  damaged_cluster x;
+  flip_bit(x.directory(1));
+  x.write("large", "replaced");
+  x.await_rebuild(1);
+  x.check_replicas();
+}
+
+CAF_TEST(damage that an export meets lets the one healthy replica fill both others) {
+  damaged_cluster x;
+  flip_bit(x.directory(1));
+  x.stop(3);
+  x.scheduler.settle();
+  fs::remove_all(x.directory(3)); // the remedy after a refused start
+  CAF_REQUIRE(x.start(3).ok());
+  x.await_rebuild(1);
+  x.await_rebuild(3);
+  CAF_CHECK(x.serves(1) && x.serves(3));
+  x.check_replicas();
+}
+
+CAF_TEST(two failed stores wait for the healthy one) {
+  damaged_cluster x;
+  x.stop(3);
+  x.damage(1);
+  x.damage(2);
+  x.await_blocker(1, "last copy");
+  x.await_blocker(2, "last copy");
+  CAF_CHECK(x.answer(1, reseed{one}).code == status::storage_failed);
+  CAF_REQUIRE(x.start(3).ok());
+  x.await_rebuild(1);
+  x.await_rebuild(2);
+  x.check_replicas();
+}
+
+CAF_TEST(the last copies stay and serve again after their repair) {
+  for (std::size_t nodes : {1U, 3U}) {
+    damaged_cluster x{nodes};
+    for (auto each : x.up())
+      x.damage(each);
+    for (auto each : x.up())
+      x.await_blocker(each, "last copy");
+    flip_bit(x.directory(1), "marge-value");
+    x.restart(1);
+    for (auto each : x.up())
+      x.wait_until([&] { return x.health[each]->serves(one) && x.serves(each); }, "each node has the value");
+  }
+}
+
+CAF_TEST(a finding of the scrub stops a store only if other replicas can take over) {
+  damaged_cluster x;
+  x.stop(3);
+  for (auto each : x.up())
+    x.health[each]->note_damage("a wrong checksum");
+  x.await_blocker(1, "last copy");
+  CAF_CHECK(x.serves(1));
+  x.write("small", "still writable");
+  CAF_REQUIRE(x.start(3).ok());
+  x.await_rebuild(1);
+  x.await_rebuild(2);
+  x.check_replicas();
+}
+
+CAF_TEST(a damaged store stays if the other replicas have less data) {
+  damaged_cluster x;
+  for (std::size_t number : {2U, 3U}) { // as after an incomplete snapshot
+    x.stop(number);
+    x.scheduler.settle();
+    {
+      row_storage::partition_store rows{
+        std::make_shared<row_storage::shared_store>(store_options{x.directory(number), least_memory}, script_rules()),
+        one};
+      rows.load();
+      auto at = rows.handle(get_durable_index{one}).index;
+      direct_store less;
+      less.apply(1, {put("small", "11")});
+      CAF_REQUIRE(rows.handle(import_state{one, 1, at, 0, less.snapshot().data, true}).ok);
+    }
+    x.start_all();
+  }
+  x.damage(1);
+  x.await_blocker(1, "has less data");
+}
+
+CAF_TEST(the last working replica does not leave its group) {
+  for (std::size_t failed : {1U, 2U}) {
+    damaged_cluster x{2};
+    std::ofstream{x.directory(failed) + "/rebuilds"} << "9000000000 9000000000 9000000000";
+    x.damage(failed);
+    x.await_blocker(failed, "rebuilds in 24 hours");
+    auto healthy = cluster_test::another(failed);
+    x.ask<change_result>(x.node(healthy), set_replication_factor(1, one));
+    x.scheduler.run_for(10s);
+    CAF_CHECK(x.status_of(healthy).votes && x.serves(healthy));
+  }
+}
+
+CAF_TEST(a rebuild under writes survives a crash or a second failure at any time) {
+  for (unsigned seed = 1; seed <= 10; ++seed) {
+    damaged_cluster x{3, seed};
+    x.damage(1);
+    x.wait_until([&] { return x.health[1]->epoch() == 1; }, "the store is set aside");
+    x.scheduler.run_for((seed / 2) * 40ms);
+    seed % 2 == 0 ? x.restart(1) : x.health[1]->stop("a second error");
+    for (auto i = 0; i < 40; ++i, x.scheduler.run_for(20ms)) {
+      x.serves(1);
+      x.write("small", std::to_string(i));
+    }
+    x.wait_until([&] { return !x.health[1]->is_stopped() && !x.health[1]->describe().is_rebuilding; }, "it is rebuilt",
+                 5min); // a leader backs off after a rejected snapshot
+    x.check_replicas();
+    CAF_CHECK(x.serves(1) && !fs::exists(x.directory(1) + "/failed-1"));
+  }
+}
+
+CAF_TEST(a bad disk gets a limited number of rebuilds even across restarts) {
+  damaged_cluster x;
+  for (std::size_t i = 1; i <= row_storage::rebuilds_max; ++i) {
+    x.damage(1);
+    x.await_rebuild(1, i);
+  }
+  x.restart(1);
+  x.health[1]->stop("an error during the start");
+  x.await_blocker(1, "3 rebuilds in 24 hours");
+  x.write("small", "the others continue");
+  fs::remove(x.directory(1) + "/rebuilds");
+  x.await_rebuild(1);
+  x.check_replicas();
+}
+
+CAF_TEST(unfinished rebuilds keep a limited number of databases) {
+  direct_store x;
+  auto& db = x.shared->db;
+  for (std::size_t i = 0; i <= row_storage::rebuilds_max; ++i) {
+    std::ofstream{db.folder() + "/rebuilds"} << "1\n2\n3\n"; // long ago
+    db.health->stop("an error");
+    db.replace();
+  }
+  CAF_CHECK(db.health->epoch() == row_storage::rebuilds_max && db.health->is_stopped());
+  CAF_CHECK(contains(db.health->describe().blocker, "3 unfinished rebuilds"));
+}
+
+CAF_TEST(a crash while the files move leaves the whole database in one place) {
+  auto renames = 0;
+  for (auto is_done = false; !is_done; ++renames) {
+    direct_store x;
+    x.apply(1, {put("large", large_value)});
+    x.restart();
+    x.shared.reset();
+    {
+      interrupted_env env;
+      row_storage::database db{{x.directory / "store", least_memory, false, &env}, "scripts"};
+      db.health->stop("an error");
+      env.renames_left = renames;
+      db.replace();
+      is_done = !db.health->is_stopped();
+    }
+    x.restart();
+    CAF_CHECK(x.shared->db.health->serves(one) == (renames == 0));
+    CAF_CHECK(x.list().empty() == (renames > 0));
+    if (renames > 0) {
+      row_storage::database old{{x.directory / "store/failed-1", least_memory}, "scripts"};
+      CAF_CHECK(old.operations() > 1 && scrub_all(old).empty());
+    }
+  }
+  CAF_CHECK(renames > 6);
+}
+
+CAF_TEST(an application cannot turn a read error into a result or a rejection) {
+  auto rules = script_rules();
+  rules.query = [inner = rules.query](const machine_query& asked, const partition_rows& rows) {
+    thrown_by([&] { inner(asked, rows); });
+    return bytes{"no such row"};
+  };
+  threaded_store x{{}, rules};
+  CAF_REQUIRE(x.start().ok());
+  CAF_REQUIRE(x.ask<applied>(apply_entries{one, {entry_of(1, 1, {put("large", large_value)})}}).ok());
+  CAF_REQUIRE(x.start().ok());
+  flip_bit(x.folder());
+  CAF_CHECK(contains(x.list(one), "Corruption") && contains(x.list(two), "Corruption"));
+  for (auto rejects : {false, true}) {
+    CAF_REQUIRE(x.start().ok() && x.ask<durable_state>(get_durable_index{one}).ok());
+    auto handler = [&](const key_rows& rows) {
+      if (!thrown_by([&] { return rows.get("large"); }).empty() && rejects)
+        throw refused{"no such row"};
+    };
+    CAF_CHECK(contains(thrown_by([&] { x.store->read(one, request_key::of_hash(1), handler); }), "Corruption"));
+  }
+}
+
+CAF_TEST(damage that only a compaction reads stops the store) {
+  test::temporary_directory directory{true};
+  row_storage::database db{{directory / "store", least_memory, false}, "scripts"};
+  auto write = [&](const char* value) {
+    rocksdb::WriteBatch batch;
+    batch.Put("key", value);
+    db.write(batch);
+    db.sync(); // also waits for compactions
+  };
+  write("small-value");
+  flip_bit(db.folder(), "small-value");
+  for (auto i = 0; i < 20 && !db.health->is_stopped(); ++i)
+    thrown_by([&] { write("newer"); });
+  CAF_CHECK(db.health->is_stopped() && contains(db.health->describe().failure, "Corruption"));
+}
+
+CAF_TEST(the scrub finds damage in table and blob files with and without file checksums) {
+  for (auto has_checksums : {true, false})
+    for (const auto* text : {"small-value", "large-value"}) {
+      test::temporary_directory directory{true};
+      store_options where{directory / "store", least_memory};
+      std::optional<row_storage::database> db{std::in_place, where, "scripts"};
+      rocksdb::WriteBatch batch;
+      batch.Put("small", "small-value");
+      batch.Put("large", large_value);
+      if (has_checksums)
+        db->write(batch);
+      db.reset();
+      if (rocksdb::Options plain; !has_checksums) {
+        plain.enable_blob_files = true;
+        plain.min_blob_size = 4096;
+        plain.compression = rocksdb::kNoCompression;
+        auto former = wal_test::open_plainly(where.folder, plain);
+        CAF_REQUIRE(former->Write({}, &batch).ok() && former->Flush({}).ok());
+      }
+      db.emplace(where, "scripts");
+      CAF_CHECK_EQUAL(scrub_all(*db), "");
+      flip_bit(where.folder, text);
+      CAF_CHECK(contains(scrub_all(*db), "Corruption") && !db->health->is_stopped());
+    }
+}
+
+CAF_TEST(a refused start changes no file) {
+  direct_store x;
+  x.apply(1, {put("large", large_value)});
+  x.shared->db.sync();
+  auto intact = wal_test::image_of(x.shared->db.folder());
+  auto path = x.directory / "copy";
+  auto open = [&](const char* rules) { return thrown_by([&] { row_storage::database{{path, least_memory}, rules}; }); };
+  for (const auto& [name, content] : intact) {
+    if (name != "CURRENT" && !name.starts_with("MANIFEST") && !name.ends_with(".sst"))
+      continue;
+    for (auto kept : {SIZE_MAX, std::size_t{0}, content.size() / 2, content.size() - 1}) {
+      CAF_MESSAGE(name << " keeps " << kept);
+      auto damaged = intact;
+      kept == SIZE_MAX ? void(damaged.erase(name)) : damaged[name].resize(kept);
+      wal_test::restore(path, damaged);
+      CAF_CHECK(contains(open("scripts"), "No file was changed") && wal_test::image_of(path) == damaged);
+    }
+  }
+  wal_test::restore(path, intact);
+  CAF_CHECK(!open("others").empty() && wal_test::image_of(path) == intact);
+}
