@@ -80,6 +80,7 @@ public:
       *error = rocksdb::Status{*error, rocksdb::Status::Severity::kHardError};
     else
       health_->stop(error->ToString());
+    gate_.has_had_error = true;
     if (is_compacting_) {
       std::lock_guard guard{gate_.mutex};
       gate_.compaction_has_failed = true;
@@ -295,6 +296,7 @@ void database::replace() {
       directory().begin_set_aside();
     db_.reset();
     empty_.clear();
+    gate_.has_had_error = false;
     open();
     health->note_replaced();
   } catch (const std::exception& why) {
@@ -424,7 +426,8 @@ void database::await_compactions() {
 }
 
 void database::flush() {
-  if (gate_.compaction_has_failed.exchange(false))
+  // `Resume` would wait for a running compaction as well, but lose its own flush if that compaction failed.
+  if (gate_.compaction_has_failed.exchange(false) || gate_.has_had_error)
     await_compactions();
   // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
   // waiting. `Resume` flushes and waits in exactly that state, so it must precede each flush.

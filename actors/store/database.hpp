@@ -82,6 +82,7 @@ struct reclaim_state {
 struct flush_gate {
   std::mutex mutex;
   std::atomic<bool> compaction_has_failed{false};
+  std::atomic<bool> has_had_error{false}; ///< Of any flush or compaction, since the database was opened.
 };
 
 class database {

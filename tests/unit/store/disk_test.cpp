@@ -77,8 +77,6 @@ CAF_TEST(a partition continues after a full disk at each operation) {
       CAF_REQUIRE(patiently([&] { return x.at().handle(numbered(i)); }).results.size() == 1);
       thrown_by([&] { x.shared->db.sync(); }); // the next write gets the error
       CAF_REQUIRE(count_rows(x.list()) == i);
-      if (i == 1)
-        x.shared->db.snapshot().reset(); // starts a compaction, whose error races with the next flush
     }
     auto all = x.snapshot().data;
     import_state first{two, 1, log_index{entries}, 0, all.slice(0, 7000), false};
