@@ -446,26 +446,30 @@ private:
 
   void declare_log() {
     auto& log = add_object(objects, "log", "Read and append entries, ask the state machine");
-    auto& entries = add(log, "show", "Show the committed entries of a partition", show_log, access_right::read);
+    auto add_raw = [&](const char* name, const char* text, runner run, const std::string& on_plain_log) -> CLI::App& {
+      return *add(log, name, text, run, access_right::administer)
+                .footer("On a plain log, " + on_plain_log
+                        + " is enough. The right below is for the key-value\nstore and for durable actors.");
+    };
+    auto& entries = add_raw("show", "Show the committed entries of a partition", show_log, "read");
     add_partition(entries);
     entries.add_option("--from", out_.first_index, "First entry (default: 1)")->option_text("INDEX");
     entries.add_flag("-f,--follow", out_.follows, "Wait for new entries");
     add_count(entries);
-    auto& proposal =
-      add(log, "propose", "Append an entry to the log of a partition", propose_entry, access_right::write);
+    auto& proposal = add_raw("propose", "Append an entry to the log of a partition", propose_entry, "write");
     add_destination(proposal);
     proposal.add_option("TYPE", out_.type, "Type that the application gives to the entry")->required();
     proposal.add_option("PAYLOAD", out_.text, "Content of the entry. -: standard input")->required();
     proposal.add_flag("--manual", out_.manual, "The entry waits for commit or rollback");
     auto add_decision = [&](const char* name, const char* text, runner run) {
-      auto& decision = add(log, name, text, run, access_right::write);
+      auto& decision = add_raw(name, text, run, "write");
       add_destination(decision);
       decision.add_option("TICKET", out_.text, "Ticket of the proposal, from log propose or an error text")->required();
     };
     add_decision("commit", "Commit a manual proposal", commit_entry);
     add_decision("rollback", "Roll a manual proposal back, or skip an entry that stops all state machines",
                  roll_back_entry);
-    auto& question = add(log, "query", "Ask the state machine of a partition", ask_machine, access_right::read);
+    auto& question = add_raw("query", "Ask the state machine of a partition", ask_machine, "read");
     add_destination(question);
     question.add_option("TEXT", out_.text, "Question in the format of the application. -: standard input")->required();
     const std::map<std::string, read_policy> policies{
