@@ -6,8 +6,10 @@
 #include <string>
 #include <vector>
 
+#include "actors/common/admission.hpp"
 #include "kommander/detail/caf_compat.hpp"
 #include "kommander/entry.hpp"
+#include "kommander/messages.hpp"
 #include "kommander/status.hpp"
 
 namespace kommander {
@@ -63,11 +65,21 @@ struct log_part {
   std::vector<entry> entries = {};
 };
 
-using copy_source = cafx::typed<state_part(copy_state), void(end_copy), log_part(copy_log)>;
+/// Retains entries on behalf of a client. Unlike a hold of the application, it ends when it exceeds the client's share.
+struct retain_for_client {
+  partition_id partition;
+  log_index index; ///< First entry to keep. 0: the first entry of the log.
+  any_actor owner;
+  consumer client;
+};
+
+using copy_source =
+  cafx::typed<state_part(copy_state), void(end_copy), log_part(copy_log), operation_result(retain_for_client)>;
 
 // For `call`.
 state_part answer_to(const copy_state&);
 log_part answer_to(const copy_log&);
+operation_result answer_to(const retain_for_client&);
 
 } // namespace kommander
 
@@ -76,3 +88,4 @@ KOMMANDER_LOCAL_MESSAGE(20'211, kommander::state_part)
 KOMMANDER_LOCAL_MESSAGE(20'212, kommander::end_copy)
 KOMMANDER_LOCAL_MESSAGE(20'213, kommander::copy_log)
 KOMMANDER_LOCAL_MESSAGE(20'214, kommander::log_part)
+KOMMANDER_LOCAL_MESSAGE(20'219, kommander::retain_for_client)

@@ -565,6 +565,8 @@ private:
         follow_roster(map->roster);
       core_.tick(now());
       core_.map_answered(node, map);
+      if (auto known = nodes_.find(node); known != nodes_.end() && known->second.handle)
+        known->second.problem = why.code == status::proposal_queue_full ? why.message : std::string{};
       if (!map && why.code == status::unauthorized)
         core_.unauthorized(name_of(node) + ": " + why.message);
       go_on();

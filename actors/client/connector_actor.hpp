@@ -39,6 +39,8 @@ inline connect_outcome identify(const raft_actor& node, const endpoint& where, s
   auto state = call(node, get_status{{system_partition}}, timeout);
   if (!state && state.error().code == status::unauthorized)
     return {{}, state.error().message, {}, true};
+  if (!state && state.error().code == status::proposal_queue_full)
+    return {{}, state.error().message};
   if (!state)
     return {{}, to_string(where) + " accepts connections, but does not answer"};
   if (names_cluster && state->cluster_id != wanted.cluster_id)

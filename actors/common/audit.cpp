@@ -6,6 +6,8 @@
 
 #include "actors/common/times.hpp"
 
+#include "actors/common/node_local.hpp"
+
 namespace kommander {
 
 namespace {
@@ -97,15 +99,7 @@ void audit_trail::set_credentials_digest(const std::string& file, std::string di
 }
 
 std::shared_ptr<audit_trail> audit_of(const void* system, std::uint64_t raft_actor_id) {
-  static std::mutex mutex;
-  static std::map<std::pair<const void*, std::uint64_t>, std::weak_ptr<audit_trail>> trails;
-  std::scoped_lock guard{mutex};
-  std::erase_if(trails, [](const auto& each) { return each.second.expired(); });
-  auto& known = trails[{system, raft_actor_id}];
-  auto found = known.lock();
-  if (!found)
-    known = found = std::make_shared<audit_trail>();
-  return found;
+  return node_local<audit_trail>(system, raft_actor_id);
 }
 
 } // namespace kommander

@@ -9,6 +9,7 @@
 
 #include <fcntl.h>
 #include <sys/resource.h>
+#include <sys/select.h>
 #include <unistd.h>
 
 namespace kommander {
@@ -43,6 +44,14 @@ bool is_among_last_descriptors(int descriptor, std::size_t spared) {
   auto all = to_size(limit.rlim_cur);
   auto share = all >= usual_limit ? spared : spared * all / usual_limit;
   return static_cast<std::size_t>(descriptor) + share >= all;
+}
+
+int with_high_number(int socket) {
+  auto moves = socket < FD_SETSIZE && raise_descriptor_limit(0).now >= 2 * FD_SETSIZE;
+  auto high = moves ? ::fcntl(socket, F_DUPFD_CLOEXEC, FD_SETSIZE) : -1;
+  if (high >= 0)
+    ::close(socket);
+  return high >= 0 ? high : socket;
 }
 
 std::size_t count_open_descriptors() {

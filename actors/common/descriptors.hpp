@@ -18,6 +18,10 @@ bool is_lack_of_descriptors(std::string_view reason);
 /// the lowest free number. With a limit below 256, the reserve is proportionally smaller.
 bool is_among_last_descriptors(int descriptor, std::size_t spared);
 
+/// Gives the socket of a client a number from 1024 on, if the limit leaves room there, and returns it. The low numbers remain
+/// for the log, the store, and code that uses `select`.
+int with_high_number(int socket);
+
 /// Returns the number of open descriptors, also if none is left.
 std::size_t count_open_descriptors();
 

@@ -86,7 +86,8 @@ void find_in_disk(const std::string& name, raft_id node, const node_status& stat
             "Repair or replace the disk, and start " + name + " again.");
   if (!status.store_failure.empty())
     out.add(store_failed, node, sentence("The store of " + name + " has failed: " + status.store_failure),
-            "Check its disk. The node rebuilds the store by itself as soon as it can; see handbook/failed-store.md.");
+            "Check its disk. The node rebuilds the store by itself as soon as it can; see "
+            "examples/server/handbook/failed-store.md.");
   else if (status.store_rebuilding)
     out.add(store_failed, node, "The store of " + name + " is being rebuilt from the other replicas.",
             "Keep the other nodes running, and check the disk of " + name + ". Its log names the cause.");

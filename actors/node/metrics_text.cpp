@@ -70,6 +70,11 @@ constexpr metric_info metrics[] = {
   {"kommander_access_refusals_total", "counter",
    "Refused requests, by `port`, client or http, and `reason`: an unknown credential, or a forbidden request. Rising: "
    "the audit lines name the callers."},
+  {"kommander_admission_limit", "gauge", "Limit for all clients of this node, by `resource`."},
+  {"kommander_admission_used", "gauge", "Amount in use, by `resource`. Near the limit: look at the largest holder."},
+  {"kommander_admission_largest_holder", "gauge", "Amount that the largest `holder` uses, by `resource`."},
+  {"kommander_admission_rejections_total", "counter",
+   "Rejected requests and evicted readers, by `resource`. Rising: the finding client_limit has the remedy."},
   {"kommander_snapshots_sent_total", "counter",
    "Snapshots that this node began to send. Rising: a follower is often far behind; look at its disk and network."},
   {"kommander_snapshots_installed_total", "counter",
@@ -238,6 +243,19 @@ void write_access(sample_writer& out, const metric_sources& from) {
   }
 }
 
+void write_admission(sample_writer& out, const metric_sources& from) {
+  auto each = [&](std::string_view name, auto value, bool with_holder = false) {
+    out.begin(name);
+    for (const auto& x : from.client_resources)
+      out.add(x.*value,
+              label("resource", x.resource) + (with_holder ? "," + label("holder", escaped(x.largest_holder)) : ""));
+  };
+  each("kommander_admission_limit", &resource_usage::limit);
+  each("kommander_admission_used", &resource_usage::used);
+  each("kommander_admission_largest_holder", &resource_usage::largest_amount, true);
+  each("kommander_admission_rejections_total", &resource_usage::rejections);
+}
+
 void write_application(std::string& out, const figure_table& table) {
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     auto name = metric_name_of(table, table.columns[i]);
@@ -288,6 +306,7 @@ std::string metrics_text(const metric_sources& from) {
   for (const auto& [reason, number] : from.refusals)
     out.add(number, label("reason", reason));
   write_access(out, from);
+  write_admission(out, from);
   out.one("kommander_snapshots_sent_total", counters.snapshots_sent.value());
   out.one("kommander_snapshots_installed_total", counters.snapshots_installed.value());
   write_partitions(out, from);

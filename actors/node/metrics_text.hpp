@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/common/admission.hpp"
 #include "actors/common/audit.hpp"
 #include "actors/common/node_counters.hpp"
 #include "actors/common/refused_connections.hpp"
@@ -40,6 +41,7 @@ struct metric_sources {
   std::uint64_t read_only = 0;                         ///< Number of read-only members.
   std::uint64_t refused_by_clients = 0; ///< Requests that the clients in this process have refused because of load.
   access_refusals client_refusals{}, http_refusals{};
+  std::vector<resource_usage> client_resources{};
 };
 
 std::string metrics_text(const metric_sources& from);

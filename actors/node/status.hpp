@@ -1,6 +1,7 @@
 /// Collects the status and the metrics of a node from its parts, its links and its replicas.
 #pragma once
 
+#include "actors/common/admission.hpp"
 #include "actors/common/audit.hpp"
 #include "actors/node/helpers.hpp"
 #include "actors/node/whereabouts.hpp"
@@ -23,7 +24,9 @@ public:
     const helper_handles& helpers;
   };
 
-  status_collector(const node_context& node, sources from) : node_{node}, from_{from} {}
+  status_collector(const node_context& node, sources from) : node_{node}, from_{from} {
+    admission_->set_limit(client_resource::connections, node_.config.client_connections_max);
+  }
 
   caf::result<node_status> on_get_status(const get_status& query);
   caf::result<status_report> on_status_request(const status_request& query);
@@ -51,6 +54,7 @@ private:
   sources from_;
   const time_point started_ = node_.now();
   const std::shared_ptr<audit_trail> audit_ = audit_of(&node_.system(), node_.actor->id());
+  const admission_ptr admission_ = admission_of(&node_.system(), node_.actor->id());
   /// Budget for open requests for the status, and for the partitions that they describe.
   std::shared_ptr<node_budget> describing_ = std::make_shared<node_budget>(queue_cost{1024, 262'144});
   time_point metrics_due_{}; ///< Time of the next copy of the metrics to CAF's registry.

@@ -143,6 +143,12 @@ public:
     holds_.erase(owner);
   }
 
+  /// Returns the bytes that could be removed without a hold from `index` on.
+  [[nodiscard]] std::uint64_t retained_from(log_index index) const noexcept {
+    auto held = sizes_.after(index - 1);
+    return held - std::min(held, sizes_.after(std::min(removable(), tail_.value_or(kept_))));
+  }
+
   [[nodiscard]] log_index kept() const noexcept {
     return kept_;
   }

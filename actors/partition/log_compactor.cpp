@@ -54,6 +54,7 @@ void log_compactor::choose_tail() {
   plan.hurry(is_low);
   choose_history();
   plan.keep_tail(chosen ? std::optional{chosen->after} : std::nullopt);
+  charge_client_holds();
   if (core.is_leader())
     watch_.note_unneeded(chosen ? chosen->after : core.commit_index());
   for (const auto& need : needs) {
@@ -104,14 +105,54 @@ void log_compactor::describe(partition_status& result) {
 
 // -- holds --------------------------------------------------------------------------------------------------------
 
+constexpr hold_id hold_of_feeds = 0; // the ids of actors begin with 1
+
 bool log_compactor::may_hold_for_feed(log_index next) const {
   auto feed_lag_bytes_max = std::uint64_t{keeps_history() ? 256u : 64u} << 20;
   return next >= replica_.core().log().first() && plan.sizes().after(next - 1) <= feed_lag_bytes_max && !disk_.is_low();
 }
 
 void log_compactor::hold_for_feeds(log_index next) {
-  constexpr hold_id feeds = 0; // the ids of actors begin with 1
-  next ? plan.hold(feeds, next) : plan.release(feeds);
+  next ? hold_for({"*feeds and watches"}, hold_of_feeds, next)
+       : end_hold(hold_of_feeds); // they share their reads, and so their hold
+}
+
+void log_compactor::hold_for(const consumer& client, hold_id id, log_index index) {
+  client_holds_.try_emplace(id, admission_, client).first->second.index = index;
+  plan.hold(id, index);
+}
+
+void log_compactor::end_hold(hold_id id) {
+  client_holds_.erase(id);
+  plan.release(id);
+}
+
+/// A reader that retains too much loses its position, as a slow follower does. Its next read gets `snapshot_required`.
+void log_compactor::charge_client_holds() {
+  for (auto next = client_holds_.begin(); next != client_holds_.end();) {
+    auto& [id, hold] = *next++;
+    auto retained = plan.retained_from(hold.index);
+    hold.bytes.resize(retained);
+    if (retained == 0)
+      continue;
+    admission_->set_disk_room(disk_.facts().room_bytes);
+    if (!hold.bytes.is_overdrawn())
+      continue;
+    replica_.log.warn("{}: a slow reader loses the entries from {} on: {}", replica_.name(), to_string(hold.index),
+                      hold.bytes.reject().message);
+    if (id == hold_of_feeds) // the faster feeds keep their entries
+      plan.hold(id, hold.index = hold.index + distance(hold.index, plan.kept()) / 2 + 1);
+    else
+      end_hold(id);
+  }
+}
+
+void log_compactor::handle(const retain_for_client& request, const responder<operation_result>& to) {
+  auto first = replica_.core().log().first();
+  handle(retain{request.partition, request.index, request.owner}, to);
+  auto owner = hold_owners_.find(caf::actor_cast<caf::actor_addr>(request.owner.pointer));
+  if (owner != hold_owners_.end() && (!request.index || request.index >= first))
+    hold_for(request.client, owner->second, std::max(request.index, first));
 }
 
 void log_compactor::handle(const retain& request, const responder<operation_result>& to) {
@@ -146,7 +187,7 @@ void log_compactor::release_holds(const caf::actor_addr& owner) {
   auto found = hold_owners_.extract(owner);
   if (found.empty())
     return;
-  plan.release(found.mapped());
+  end_hold(found.mapped());
   compact();
 }
 

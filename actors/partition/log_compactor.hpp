@@ -24,9 +24,11 @@ public:
       disk_{*parts.disk},
       tail_{parts, parts.tails},
       history_{parts, parts.history},
-      grace_{parts.log_tail_grace} {}
+      grace_{parts.log_tail_grace},
+      admission_{parts.admission} {}
 
   void handle(const retain& request, const responder<operation_result>& to);
+  void handle(const retain_for_client& request, const responder<operation_result>& to);
   void handle(const release& request, const responder<operation_result>& to);
   void release_holds(const caf::actor_addr& owner);
 
@@ -78,6 +80,18 @@ public:
   compaction_core plan;
 
 private:
+  struct client_hold {
+    client_hold(const admission_ptr& control, const consumer& client)
+      : bytes{control, client_resource::retained_bytes, client} {}
+
+    log_index index;
+    admission_control::claim bytes;
+  };
+
+  void hold_for(const consumer& client, hold_id id, log_index index);
+  void end_hold(hold_id id);
+  void charge_client_holds();
+
   local_replica& replica_;
   machine_driver& machine_;
   durable_vote_and_log& writes_;
@@ -91,6 +105,8 @@ private:
   std::optional<state_snapshot> state_; ///< State that the present step keeps.
   std::map<caf::actor_addr, hold_id> hold_owners_;
   hold_id last_hold_ = 0;
+  admission_ptr admission_;
+  std::map<hold_id, client_hold> client_holds_;
 };
 
 /// Returns the error for a request of the compacted entry `wanted`.

@@ -6,7 +6,7 @@
 namespace kv {
 
 /// Maximum number of watches of one store and its copies. A further one gets `proposal_queue_full`.
-inline constexpr std::size_t watches_max = 4096;
+inline constexpr std::size_t watches_max = 8192; ///< Above the default limit for streams, so no credential takes all.
 
 /// Starts watches, which share the feeds of the library. Any thread may use it. Without watches it has no actor and no feed.
 class watches {

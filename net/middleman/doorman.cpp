@@ -5,6 +5,8 @@
 #include <thread>
 
 #include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -52,9 +54,7 @@ void log_lack_of_descriptors(spdlog::logger& log) {
 void log_full_port(spdlog::logger& log, std::size_t connections_max) {
   thread_local log_limiter limiter;
   if (limiter.admit() >= 0)
-    log.warn("connections are closed at once: a port has {} of them, its connections_max. Let clients share "
-             "connections, or spread them over the nodes",
-             connections_max);
+    log.warn("connections are closed at once: the port for nodes has {} of them, its connections_max", connections_max);
 }
 
 /// Minimum time between two checks of all connections that new connections cause.
@@ -122,7 +122,7 @@ doorman::doorman(caf::io::network::default_multiplexer& loop, network_state_ptr 
 }
 
 bool doorman::new_connection() {
-  auto socket = acceptor_.accepted_socket();
+  auto socket = limits_->resources ? with_high_number(acceptor_.accepted_socket()) : acceptor_.accepted_socket();
   auto from = caf::io::network::remote_addr_of_fd(socket);
   auto address = from ? *from : std::string{};
   if (std::chrono::steady_clock::now() - swept_ >= sweep_interval)
@@ -130,20 +130,24 @@ bool doorman::new_connection() {
   auto is_too_much = takes_too_much(socket, *limits_);
   if (is_too_much)
     log_lack_of_descriptors(*state_->log);
-  if (is_too_much || accepted_.size() >= limits_->connections_max)
+  auto is_full = [this] { return !limits_->resources && accepted_.size() >= limits_->connections_max; };
+  if (is_too_much || is_full())
     make_room();
-  if (accepted_.size() >= limits_->connections_max)
+  if (is_full())
     log_full_port(*state_->log, limits_->connections_max);
-  if (is_too_much || closed_ || detached() || accepted_.size() >= limits_->connections_max) {
+  if (is_too_much || closed_ || detached() || is_full()) {
     ++state_->counters.turned_away;
     ::close(socket);
     return !detached();
   }
   ++state_->counters.accepted;
   tune(socket, *limits_);
+  if (int unsent = 256 << 10; limits_->resources) // admission control cannot count what the kernel holds
+    ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
   auto connection =
     caf::make_counted<scribe>(loop_, state_, socket, limits_, connection_origin{true, {}, std::move(address), gate_});
   accepted_.push_back(connection);
+  limit_unadmitted();
   auto& most = state_->counters.most_accepted; // only this thread changes it
   most = std::max<std::uint64_t>(most, accepted_.size());
   auto handle = connection->hdl();
@@ -161,11 +165,31 @@ void doorman::make_room() {
   accepted_.erase(i);
 }
 
+/// A client port accepts each connection, because only its first request shows the credential. The oldest ones make room.
+void doorman::limit_unadmitted() {
+  if (!limits_->resources)
+    return;
+  auto is_unadmitted = [](const auto& x) { return !x->is_admitted() && !x->is_cut() && !x->detached(); };
+  auto count = static_cast<std::size_t>(std::ranges::count_if(accepted_, is_unadmitted));
+  limits_->resources->set_descriptor_limit(raise_descriptor_limit(0).now);
+  auto most = limits_->resources->unadmitted_max(this, count);
+  for (auto next = accepted_.begin(); count > most && next != accepted_.end(); ++next)
+    if (is_unadmitted(*next)) {
+      ++state_->counters.turned_away;
+      (*next)->cut();
+      --count;
+    }
+}
+
 void doorman::sweep() {
   swept_ = std::chrono::steady_clock::now();
   for (auto& connection : accepted_)
     connection->check_time();
+  limit_unadmitted();
   std::erase_if(accepted_, [](const auto& connection) { return connection->is_cut() || connection->detached(); });
+  auto idle = static_cast<std::uint64_t>(std::ranges::count_if(
+    accepted_, [this](const auto& x) { return swept_ - x->last_heard() > std::chrono::seconds{1}; }));
+  state_->counters.idle += idle - std::exchange(idle_, idle);
 }
 
 void doorman::close() {
@@ -177,6 +201,7 @@ void doorman::close() {
     self->closed_ = true;
     for (auto& connection : std::exchange(self->accepted_, {}))
       connection->cut();
+    self->sweep();
   });
 }
 

@@ -58,6 +58,7 @@ public:
 
 private:
   void make_room();
+  void limit_unadmitted();
 
   caf::io::network::default_multiplexer& loop_;
   network_state_ptr state_;
@@ -66,6 +67,7 @@ private:
   caf::io::network::acceptor_impl<accept_policy> acceptor_;
   std::vector<scribe_handle> accepted_; ///< Oldest first.
   std::chrono::steady_clock::time_point swept_{};
+  std::uint64_t idle_ = 0; ///< Its part of `socket_counters::idle`.
   bool closed_ = false;
 };
 

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 
@@ -35,6 +36,12 @@ public:
 
   std::function<bool()> may_read; ///< Asked before each read. While it is false, the data wait in the kernel.
 
+  /// Called when the event loop has written. If set, unsent bytes wait in small chunks: CAF's buffers would keep the memory
+  /// of their largest response.
+  std::function<void()> on_written;
+  std::size_t unsent = 0;                         ///< Bytes that the kernel has not taken yet.
+  std::chrono::steady_clock::time_point progress; ///< Last write of such bytes, or the start of their wait.
+
   void handle_event(caf::io::network::operation op) override;
 
   /// Leaves the event loop. Waiting data is lost.
@@ -51,7 +58,9 @@ public:
 
 private:
   void note_establishment();
+  void refill();
 
+  std::list<std::string> chunks_;
   std::atomic<bool> was_established_{false};
 };
 
@@ -117,6 +126,14 @@ public:
     return clock::now() - continued_;
   }
 
+  [[nodiscard]] std::chrono::steady_clock::time_point last_heard() const noexcept {
+    return heard_;
+  }
+
+  [[nodiscard]] bool is_admitted() const noexcept {
+    return receiver_.account && receiver_.account->is_admitted;
+  }
+
   [[nodiscard]] bool is_cut() const noexcept {
     return cut_;
   }
@@ -139,6 +156,10 @@ private:
   bool count_handshake(std::size_t wire_bytes);
   bool gathers_output();
   void flush_now();
+  bool has_idle_broker();
+  bool account_input(std::size_t size);
+  void evict(const std::string& why);
+  void account_output(std::size_t written, bool has_backlog);
   bool send_output();
   void pass_wire(std::span<const char> wire);
   bool distrust(const std::string& why);

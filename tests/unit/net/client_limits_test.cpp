@@ -4,6 +4,8 @@
 #include "kommander/kommander.hpp"
 #include "net/middleman/system_module.hpp"
 #include "tests/support/map_machine.hpp"
+#include "tests/support/skip.hpp"
+#include "tests/support/this_process.hpp"
 #include "tests/unit/net/basp.hpp"
 #include "tests/unit/net/support.hpp"
 
@@ -51,40 +53,170 @@ struct limited_node : client_process {
     CAF_CHECK(call(node, stop{}).ok());
   }
 
+  admission_ptr resources() {
+    return admission_of(&system, node.id());
+  }
+
+  std::uint64_t used(client_resource what) {
+    return resources()->usage().at(static_cast<std::size_t>(what)).used;
+  }
+
   raft_actor node;
   endpoint where;
 };
 
-} // namespace
-
-CAF_TEST(a full client port refuses a client until another one leaves) {
-  limited_node server{{.connections_max = 1}};
-  client_process late;
-  {
-    client_process early;
-    auto connected = connect(early.system, server.where, patience);
-    CAF_REQUIRE(connected.ok());
-    auto refused = connect(late.system, server.where, patience);
-    CAF_REQUIRE(!refused.ok());
-    CAF_MESSAGE(refused.error().message);
-    CAF_CHECK(refused.error().message.find("connections_max") != std::string::npos);
-    CAF_CHECK(call(*connected, get_leader{first}).ok());
-  }
-  CAF_CHECK(eventually([&] { return connect(late.system, server.where, patience).ok(); }));
+/// Sends queries for a mebibyte each, and reads no response.
+void request_mebibytes(basp_client& client, std::uint64_t count) {
+  auto content = client.writer().content(caf::make_message(query{first, bytes{"1048576"}}));
+  std::string all;
+  for (std::uint64_t id = 1; id <= count; ++id)
+    all += client.writer().packet(basp_type::direct_message, content, basp_writer::normal | id, 5, client.published());
+  CAF_REQUIRE(client.accepted() && client.socket().send(all));
 }
 
-CAF_TEST(a client with too many unread bytes is cut and connects again) {
-  limited_node server{{.unsent_bytes_max = 100'000}};
+} // namespace
+
+CAF_TEST(a full node explains the rejection and still serves its operator) {
+  limited_node server{{}};
+  server.resources()->set_limit(client_resource::connections, 1);
+  const query small{first, bytes{"5"}};
+  client_process late;
+  auto remote = connect(late.system, server.where, patience).value();
+  {
+    client_process early;
+    auto admitted = connect(early.system, server.where, patience).value();
+    CAF_REQUIRE(eventually([&] { return call(admitted, small).ok(); }));
+    auto rejected = call(remote, small).error();
+    CAF_CHECK(rejected.code == status::proposal_queue_full);
+    CAF_CHECK(rejected.message.find("client_connections_max") != std::string::npos);
+    CAF_CHECK(eventually([&] {
+      return std::ranges::any_of(call(remote, get_diagnosis{}).value().findings, [](const finding& x) {
+        return x.code == finding_code::client_limit && x.text.find("connections") != std::string::npos
+               && x.text.find("*anonymous at 127.0.0.1") != std::string::npos;
+      });
+    }));
+    CAF_CHECK(call(remote, get_metrics{}).value().text.find(R"(holder="*anonymous at 127.0.0.1"} 1)")
+              != std::string::npos);
+    std::list<basp_client> idle; // they replace each other, and never an admitted connection
+    while (idle.size() < 8)
+      idle.emplace_back(server.system, server.where, net::make_unique_node_id(""));
+    CAF_CHECK(eventually([&] { return net::state_of(server.system)->counters.open == 3u; }));
+    CAF_CHECK(call(admitted, small).ok());
+  }
+  CAF_CHECK(eventually([&] {
+    auto again = connect(late.system, server.where, patience);
+    return again && call(*again, small).ok();
+  }));
+}
+
+CAF_TEST(a node serves hundreds of client connections with its default settings) {
+  if (skipped(raise_descriptors(4096) < 4096 ? "the limit of open files is below 4096" : ""))
+    return;
+  limited_node server{{}};
+  std::list<basp_client> all;
+  while (all.size() < 300) {
+    auto& next = all.emplace_back(server.system, server.where, net::make_unique_node_id(""));
+    auto content = next.writer().content(caf::make_message(query{first, bytes{"5"}}));
+    CAF_REQUIRE(next.accepted());
+    next.socket().send(
+      next.writer().packet(basp_type::direct_message, content, basp_writer::normal | 1, 5, next.published()));
+  }
+  CAF_CHECK(eventually([&] { return server.used(client_resource::connections) == all.size(); }));
+  all.clear();
+  CAF_CHECK(eventually([&] { return server.used(client_resource::connections) == 0; }));
+}
+
+CAF_TEST(a client that does not read delays only its own queries) {
+  limited_node server{{}};
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  auto is_served = [&] { return call(remote, query{first, bytes{"5000000"}}).ok(); };
+  CAF_REQUIRE(eventually(is_served));
+  auto& counters = net::state_of(server.system)->counters;
+  {
+    basp_client deaf{server.system, server.where, net::make_unique_node_id("")};
+    request_mebibytes(deaf, 1000);
+    CAF_REQUIRE(eventually([&] { return counters.to_broker > 1000u; }));
+    for (auto i = 0; i < 3; ++i)
+      CAF_CHECK(is_served());
+    CAF_CHECK_LESS(counters.from_broker.load(), 300u);
+  }
+  CAF_CHECK(eventually(
+    [&] { return server.used(client_resource::response_bytes) + server.used(client_resource::request_bytes) == 0; }));
+}
+
+CAF_TEST(a client that reads gets all responses although they exceed its backlog) {
+  limited_node server{{}};
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  CAF_REQUIRE(eventually([&] { return call(remote, query{first, bytes{"5"}}).ok(); }));
+  caf::scoped_actor self{client.system};
+  for (auto i = 0; i < 80; ++i)
+    self->send(remote, query{first, bytes{"1000000"}});
+  const std::string expected(1'000'000, 'x');
+  for (auto i = 0; i < 80; ++i)
+    self->receive([&](const query_result& result) { CAF_CHECK(result.answer.view() == expected); });
+}
+
+CAF_TEST(queued reads beyond their share are rejected while writes pass) {
+  limited_node server{{}};
+  server.resources()->set_limit(client_resource::response_bytes, 0);
+  server.resources()->set_limit(client_resource::request_bytes, 1000);
   client_process client;
   auto remote = connect(client.system, server.where, patience).value();
   caf::scoped_actor self{client.system};
-  for (auto i = 0; i < 4; ++i) // more than the kernel takes at once
-    self->request(remote, caf::infinite, query{first, bytes{"5000000"}});
-  CAF_CHECK(eventually([&] { return net::state_of(server.system)->counters.overflows == 1u; }));
+  for (auto i = 0; i < 2; ++i)
+    self->send(remote, query{first, bytes{"5"}});
+  self->receive([](const query_result& x) { CAF_CHECK(x.reason.find("request memory") != std::string::npos); });
+  CAF_CHECK(call(remote, propose{.payloads = "a", .key = "k"}).ok());
+  server.resources()->set_limit(client_resource::response_bytes, 1 << 20);
+  self->receive([](const query_result& x) { CAF_CHECK(x.answer.view() == "xxxxx"); });
+}
+
+CAF_TEST(incomplete requests beyond their share close their connections) {
+  limited_node server{{}};
+  server.resources()->set_limit(client_resource::request_bytes, 100'000);
+  basp_client slow{server.system, server.where, net::make_unique_node_id("")};
+  CAF_REQUIRE(slow.accepted());
+  auto packet = slow.writer().packet(basp_type::direct_message, std::string(200'000, 'x'), basp_writer::normal | 1, 5,
+                                     slow.published());
+  slow.socket().send(packet.substr(0, 50'000));
+  CAF_CHECK(eventually([&] { return server.used(client_resource::request_bytes) > 40'000; }));
+  slow.socket().send(packet.substr(50'000, 50'000));
   CAF_CHECK(eventually([&] {
-    auto again = connect(client.system, server.where, patience);
-    return again && call(*again, query{first, bytes{"5"}}).ok();
+    return net::state_of(server.system)->counters.overflows == 1u && server.used(client_resource::request_bytes) == 0;
   }));
+}
+
+CAF_TEST(one connection takes neither all request slots nor all streams) {
+  limited_node server{{}};
+  server.resources()->set_limit(client_resource::requests, 32);
+  server.resources()->set_limit(client_resource::connections, 16);
+  client_process client;
+  auto remote = connect(client.system, server.where, patience).value();
+  wait_for_leader endless{first};
+  endless.stable_for = endless.timeout = std::chrono::hours{1};
+  caf::scoped_actor self{client.system};
+  for (auto i = 0; i < 21; ++i)
+    self->send(remote, endless);
+  CAF_REQUIRE(eventually([&] { return server.used(client_resource::requests) == 21; }));
+  CAF_CHECK(call(remote, propose{.payloads = "a", .key = "k"}).error().message.find("request slots")
+            != std::string::npos);
+  CAF_CHECK(call(remote, get_status{}).ok());
+  for (auto i = 0; i < 12; ++i)
+    self->send(remote, read_applied{{cursor_stage::reading, first, log_index{1000}}});
+  self->receive([](const applied_page& x) { CAF_CHECK(x.reason.find("streams: it holds 11") != std::string::npos); });
+}
+
+CAF_TEST(a client with too many unread bytes is cut and connects again) {
+  limited_node server{{}};
+  CAF_REQUIRE(eventually([&] { return call(server.node, query{first, bytes{"5"}}).ok(); }));
+  server.resources()->set_limit(client_resource::response_bytes, 100'000);
+  basp_client deaf{server.system, server.where, net::make_unique_node_id("")};
+  request_mebibytes(deaf, 20);
+  CAF_CHECK(eventually([&] { return net::state_of(server.system)->counters.overflows == 1u; }));
+  client_process client;
+  CAF_CHECK(call(connect(client.system, server.where, patience).value(), query{first, bytes{"5"}}).ok());
 }
 
 CAF_TEST(a flood of requests waits in its connection and gets all answers) {

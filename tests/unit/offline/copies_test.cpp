@@ -123,3 +123,25 @@ CAF_TEST(a compacted entry is refused with the first available one) {
   CAF_CHECK(part.available == x.status_of(1).first);
   CAF_CHECK(part.available > log_index{1});
 }
+
+CAF_TEST(a reader that retains more than its share loses its position) {
+  vault_cluster x;
+  x.propose(1);
+  x.check();
+  auto* node = caf::actor_cast<caf::actor_control_block*>(x.node(1));
+  auto from = x.status_of(1).first;
+  auto held = x.await(x.ask<operation_result>(source(x, 1), retain_for_client{p, from, x.node(2), {"reports"}}));
+  CAF_REQUIRE(held.code == status::success);
+  x.propose(100);
+  x.check();
+  CAF_CHECK(read_log(x, 1, from.value()).code == status::success);
+  admission_of(node->home_system, node->id())->set_limit(client_resource::retained_bytes, 100);
+  x.propose(100);
+  x.check();
+  CAF_CHECK(read_log(x, 1, from.value()).code == status::snapshot_required);
+  get_status of_first;
+  of_first.node = x.await(x.ask<node_status>(x.node(1), get_status{})).self.id;
+  auto limits = x.await(x.ask<node_status>(x.node(2), of_first)).client_limits;
+  CAF_REQUIRE_EQUAL(limits.size(), 1u);
+  CAF_CHECK(limits[0].subject == "retained log" && limits[0].text.find("reports") != std::string::npos);
+}

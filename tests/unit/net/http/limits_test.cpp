@@ -2,8 +2,6 @@
 #define CAF_SUITE http
 #include <caf/test/unit_test.hpp>
 
-#include "tests/support/skip.hpp"
-#include "tests/support/this_process.hpp"
 #include "tests/unit/net/http/visitor.hpp"
 
 using namespace http_test;
@@ -15,7 +13,9 @@ constexpr std::size_t mebibyte = 1 << 20;
 
 /// Opens `count` streams at `path`. The next one gets `refusal`, until a visitor leaves.
 void overfill(const std::string& path, std::size_t count, const std::string& refusal) {
-  web_node node;
+  auto settings = raft_config::quick();
+  settings.client_connections_max = 128;
+  web_node node{settings};
   CAF_REQUIRE(node.is_up());
   std::vector<std::unique_ptr<visitor>> streams;
   auto opens = [&] {
@@ -85,15 +85,9 @@ CAF_TEST(an idle event stream gets comments) {
   CAF_CHECK(one.chunk() == ": still here\n\n" && one.chunk() == ": still here\n\n");
 }
 
-CAF_TEST(the number of connections follows the limit of open files) {
-  CAF_CHECK_EQUAL(net::connections_allowed(64, 8192), 8u);
-  CAF_CHECK_EQUAL(net::connections_allowed(1024, 8192), 128u);
-  CAF_CHECK_EQUAL(net::connections_allowed(8192, 8192), 6144u);
-  CAF_CHECK_EQUAL(net::connections_allowed(SIZE_MAX, 8192), 8192u);
-}
-
 CAF_TEST(at a full port strangers replace each other and no other connection) {
-  bare_port port{{.connections_max = 16}};
+  bare_port port;
+  port.resources->set_limit(client_resource::connections, 16);
   visitor idle{port.port}, watching{port.port}, probing{port.port};
   CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
   auto stream = port.stream_to(watching);
@@ -136,18 +130,20 @@ CAF_TEST(a new visitor does not wait for a request of each stranger) {
 }
 
 CAF_TEST(connections with credentials replace idle ones and leave places for probes) {
-  bare_port port{{.connections_max = 16}};
+  bare_port port;
+  port.resources->set_limit(client_resource::connections, 16);
   visitor idle{port.port};
   CAF_REQUIRE_EQUAL(idle.ask("PUT /size").status, 200);
   visitors busy;
   std::vector<reply_ptr> replies;
-  while (busy.size() < 14) {
+  while (busy.size() < 11) {
     busy.emplace_back(port.port).send(request_text("GET /held"));
     replies.push_back(port.held.next());
   }
   CAF_CHECK(idle.rest() == "");
   auto refused = visitor{port.port}.ask("PUT /size");
-  CAF_CHECK(refused.status == 503 && refused.body.find("14 connections with credentials") != std::string::npos);
+  CAF_CHECK(refused.status == 503 && refused.body.find("connections: it holds 11") != std::string::npos);
+  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
   CAF_CHECK_EQUAL(visitor{port.port}.ask("GET /probe").status, 200);
   replies.front()->send({});
   CAF_CHECK_EQUAL(busy.front().answer().status, 200);
@@ -237,14 +233,52 @@ CAF_TEST(slow senders lose the memory that others wait for) {
 }
 
 CAF_TEST(the slowest reader is closed when the unsent answers need too much memory) {
-  bare_port port{{.unsent_bytes = 40 * mebibyte, .answer = 1h}};
+  bare_port port{{.answer = 1h}};
+  port.resources->set_limit(client_resource::response_bytes, 80 * mebibyte);
   visitor deaf{port.port}, reading{port.port};
+  std::vector<reply_ptr> replies;
   for (auto* each : {&deaf, &reading}) {
     each->send(request_text("GET /held"));
-    port.held.next()->send({200, std::string(48 * mebibyte, 'x')});
+    replies.push_back(port.held.next());
   }
+  for (const auto& reply : replies)
+    reply->send({200, std::string(48 * mebibyte, 'x')});
   CAF_CHECK_EQUAL(reading.answer().body.size(), 48 * mebibyte);
   CAF_CHECK(deaf.rest().value().size() < 48 * mebibyte);
+}
+
+CAF_TEST(a read waits for the response memory of its own consumer only) {
+  bare_port port{{.body = 1h}};
+  port.resources->set_limit(client_resource::response_bytes, 64 * mebibyte);
+  admission_control::claim at_other_port{port.resources, client_resource::response_bytes, {"*anonymous at 127.0.0.1"}};
+  at_other_port.resize(32 * mebibyte);
+  visitor waiting{port.port};
+  waiting.send(request_text("GET /held"));
+  CAF_REQUIRE(test::eventually([&] { return at_other_port.delays_reads(); }));
+  CAF_CHECK_EQUAL(visitor(port.port, nullptr, "127.0.0.2").ask("PUT /size").status, 200);
+  CAF_CHECK_EQUAL(visitor{port.port}.ask("POST /write").status, 200);
+  CAF_CHECK_EQUAL(port.held.size(), 0u);
+  at_other_port.resize(0);
+  port.held.next()->send({});
+  CAF_CHECK_EQUAL(waiting.answer().status, 200);
+}
+
+CAF_TEST(a read that waits too long for response memory is rejected) {
+  bare_port port{{.body = 100ms}};
+  port.resources->set_limit(client_resource::response_bytes, 0);
+  auto rejected = visitor{port.port}.ask("GET /held");
+  CAF_CHECK(rejected.status == 503 && rejected.body.find("response memory") != std::string::npos);
+}
+
+CAF_TEST(a stalled reader gives way to the reads that wait for its memory) {
+  bare_port port{{.body = 1h, .answer = 1h}};
+  port.resources->set_limit(client_resource::response_bytes, 64 * mebibyte);
+  visitor deaf{port.port};
+  deaf.send(request_text("GET /held"));
+  port.held.next()->send({200, std::string(32 * mebibyte, 'x')});
+  CAF_REQUIRE_EQUAL(deaf.head().status, 200);
+  CAF_CHECK_EQUAL(visitor{port.port}.ask("PUT /size").status, 200);
+  CAF_CHECK(deaf.rest().value().size() < 32 * mebibyte);
 }
 
 CAF_TEST(a full lane refuses work and drops that of visitors that have left) {
@@ -282,13 +316,12 @@ CAF_TEST(a lane takes as many jobs in a burst as one by one) {
 }
 
 CAF_TEST(a closed event stream makes room for the next one) {
-  if (!test::skipped(test::raise_descriptors(8192) < 8192 ? "the limit of open files is below 8192" : ""))
-    overfill("/v1/events", 2048, "2048 streams: close one");
+  overfill("/v1/events", 105, "streams: it holds 105");
 }
 
 CAF_TEST(a closed copy or hold makes room for the next one) {
-  overfill("/v1/partitions/1/log", 16, "16 copies already");
-  overfill("/v1/hold", 16, "16 holds already");
+  overfill("/v1/partitions/1/log", 21, "copies: it holds 21");
+  overfill("/v1/hold", 28, "copies: it holds 28");
 }
 
 CAF_TEST(a stream with too many unread events ends instead of skipping one) {

@@ -274,6 +274,7 @@ public:
     };
     routes_ = net::route_table::make({{route_of("GET", "/probe", size, access_right::none)},
                                       {route_of("PUT", "/size", size)},
+                                      {route_of("POST", "/write", size, access_right::write)},
                                       {route_of("GET", "/held", held.handler())},
                                       {route_of("PUT", "/held", held.handler())}},
                                      net::named_schemas())
@@ -284,8 +285,8 @@ public:
         sees(head.target);
       return routes_.admit(head, rules, std::move(proof));
     };
-    port_ = net::make_http_port(
-              {net::listen_at({"127.0.0.1", port}).value(), std::move(tls), admit, [](const std::string&) {}, limits})
+    port_ = net::make_http_port({net::listen_at({"127.0.0.1", port}).value(), std::move(tls), admit,
+                                 [](const std::string&) {}, limits, resources})
               .value();
     thread_ = std::thread{[this] { port_->run(); }};
   }
@@ -305,6 +306,7 @@ public:
 
   const std::uint16_t port = free_port();
   reply_queue held;
+  const admission_ptr resources = std::make_shared<admission_control>();
 
 private:
   net::route_table routes_;

@@ -1,0 +1,25 @@
+/// Objects that a node shares with its ports, which know only the handle of its actor. Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+
+namespace kommander {
+
+/// Returns the `T` of the raft actor with this id in this actor system. It lasts while the node or a port holds it.
+template <class T>
+std::shared_ptr<T> node_local(const void* system, std::uint64_t raft_actor_id) {
+  static std::mutex mutex;
+  static std::map<std::pair<const void*, std::uint64_t>, std::weak_ptr<T>> all;
+  std::scoped_lock guard{mutex};
+  std::erase_if(all, [](const auto& each) { return each.second.expired(); });
+  auto& known = all[{system, raft_actor_id}];
+  auto found = known.lock();
+  if (!found)
+    known = found = std::make_shared<T>();
+  return found;
+}
+
+} // namespace kommander
