@@ -1,4 +1,4 @@
-/// The directory of a store whose database is closed: its lock, and the failed databases that are set aside in it.
+/// The directory of a store: its lock, and the failed databases that are set aside in it.
 ///
 /// Everything stays inside the directory, which may be a mount point. Each function blocks, and throws after an I/O error.
 #pragma once
