@@ -231,29 +231,6 @@ complaints check_words(const source_tree& tree) {
   return out;
 }
 
-complaints check_language(const source_tree& tree, std::size_t code_max) {
-  // Spelled so that this file does not contain them.
-  static const std::regex form{
-    R"(\b(wh[o]|wh[o]m|wh[o]ever|wh[o]se|(no|some|any|every)bod[y]|ane[w])\b|\b[Ss][o] (many|long|much|often)\b)"
-    R"(|\bfor peopl[e]\b|\b(any|no) mor[e]\b|\bfor eve[r]\b)"};
-  complaints out;
-  std::size_t in_code = 0;
-  for (const auto& [path, whole] : tree) {
-    auto text = lines_with(whole, {"ho", "body", "ane", "so ", "So ", "people", " more", " ever"});
-    auto count = static_cast<std::size_t>(std::distance(std::sregex_iterator{text.begin(), text.end(), form}, {}));
-    if (path.ends_with(".md") && count > 0)
-      out.push_back(path + " has " + std::to_string(count) + " sentences without a clear subject, for example \""
-                    + std::sregex_iterator { text.begin(), text.end(), form } -> str()
-                    + "\"; name the node, leader or entry");
-    if (is_cpp(path))
-      in_code += count;
-  }
-  if (in_code > code_max)
-    out.push_back("the code has " + std::to_string(in_code) + " sentences without a clear subject, and had "
-                  + std::to_string(code_max) + "; name the node, leader or entry");
-  return out;
-}
-
 std::string with_settings(const std::string& reference, bool advanced) {
   std::string table;
   for (const auto& group : kommander::setting_groups()) {

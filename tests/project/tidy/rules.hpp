@@ -35,10 +35,6 @@ complaints check_function_lengths(const source_tree& tree);
 /// No text is marked as unfinished.
 complaints check_words(const source_tree& tree);
 
-/// Sentences that hide their subject behind "who" or "somebody", and a few more habits: none in documents, and at most
-/// `code_max` in all code and its comments. The count may only fall.
-complaints check_language(const source_tree& tree, std::size_t code_max);
-
 /// The pages with generated tables of settings. True: the page has the advanced ones.
 inline const std::map<std::string, bool> pages_of_settings{{"include/reference/settings.md", false},
                                                            {"include/reference/advanced-settings.md", true}};

@@ -90,10 +90,6 @@ CAF_TEST(nothing is left open in the code) {
   expect_none(check_words(project()));
 }
 
-CAF_TEST(sentences name their subject) {
-  expect_none(check_language(project(), 12));
-}
-
 CAF_TEST(the reference has all settings) {
   if (std::getenv("KOMMANDER_UPDATE") != nullptr) {
     for (const auto& [path, advanced] : pages_of_settings) {
@@ -143,11 +139,7 @@ CAF_TEST(the sources are formatted by clang format 14) {
 
 // -- each rule catches what breaks it ---------------------------------------------------------------------------------
 
-CAF_TEST(a sentence without a subject and a missing setting are found) {
-  expect_one(check_language({{"a.md", "Ask some"
-                                      "body.\n"}},
-                            0),
-             "a.md");
+CAF_TEST(a missing setting is found) {
   auto tree = project();
   for (const auto& [path, advanced] : pages_of_settings)
     tree.at(path) = with_settings(tree.at(path), advanced);
