@@ -63,11 +63,9 @@ public:
   }
 
   /// Takes the wall clocks of a partition with so few voters that its majority is a minority of the cluster. They only
-  /// raise the uncertainty, which causes a poll. Right after a start, though, the node has no better source.
-  void suggest(const time_bounds& wall, time_point now) noexcept {
-    if (!is_synchronized_.load(std::memory_order_relaxed))
-      advance(wall.earliest, now);
-    raise(latest_, offset_of(wall.latest, now));
+  /// raise the uncertainty, which causes a poll.
+  void suggest(std::uint64_t latest, time_point now) noexcept {
+    raise(latest_, offset_of(latest, now));
   }
 
   /// Returns how far the real time may be ahead of this clock. 0: by at most `tolerance`.

@@ -38,7 +38,7 @@ public:
   /// Returns the charge of a request that this replica does not propose.
   void decline(queue_cost cost);
 
-  /// Admits the deferred proposals whose `not_before` has passed.
+  /// Admits the deferred proposals once their `not_before` has passed.
   void admit_deferred();
   void fail_deferred(status code, const std::string& reason);
 

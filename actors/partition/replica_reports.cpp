@@ -134,7 +134,7 @@ void replica_reports::note_clock(raft_id voter, std::uint64_t wall) {
   auto& log_clock = replica_.ticket_clock;
   if (!is_minority || !can_poll)
     return log_clock.synchronize(both, at);
-  log_clock.suggest({0, both.latest}, at);
+  log_clock.suggest(both.latest, at);
   if (both.earliest > log_clock.milliseconds(at + node_clock::tolerance))
     poll_wait_end_ = at + poll_wait_max;
 }

@@ -67,13 +67,14 @@ CAF_TEST(a wall clock that is ahead on a minority of the voters does not count) 
   CAF_CHECK(!clocks.bounds(three, start + 1h)); // the other readings are stale
 }
 
-CAF_TEST(the voters of a small partition cause a poll and move no synchronized clock) {
+CAF_TEST(the voters of a small partition cause a poll and move no clock) {
   node_clock clock{raft_id{1}};
-  clock.suggest({today, today}, start);
+  clock.advance(today, start);
+  clock.suggest(today + year, start);
   CAF_CHECK(clock.milliseconds(start) == today && clock.needs_poll());
   clock.synchronize({today, today + 10}, start);
   CAF_CHECK(!clock.needs_poll());
-  clock.suggest({today + year, today + year}, start);
+  clock.suggest(today + year, start);
   CAF_CHECK(clock.milliseconds(start) == today && clock.needs_poll() && clock.uncertainty() == 365 * 24h);
   clock.synchronize({today, today}, start);
   CAF_CHECK(clock.milliseconds(start) == today && !clock.needs_poll());
