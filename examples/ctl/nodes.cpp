@@ -72,11 +72,12 @@ failure_or<membership_result> await_leave(session& cluster, const raft_actor& no
   }
 }
 
-/// Removes a dead member. Repeats the request if its outcome is unknown, which does no harm: the node that leads
+/// Removes a dead or failed member. Repeats the request if its outcome is unknown, which does no harm: the node that leads
 /// partition 0 may have just died as well.
-failure_or<membership_result> remove_dead(session& cluster, raft_id id, milliseconds timeout) {
+failure_or<membership_result> remove_through_others(session& cluster, raft_id id, milliseconds timeout,
+                                                    bool is_repeated = false) {
   auto end = steady_clock::now() + timeout;
-  for (auto is_repeated = false;; is_repeated = true) {
+  for (;; is_repeated = true) {
     auto answer = await_leave(cluster, cluster.any_node(), remove_member(id, timeout));
     auto code = answer ? answer->code : answer.error().code;
     if (is_repeated && code == status::member_not_found)
@@ -231,7 +232,12 @@ void remove_node(const options& line) {
   auto timeout = line.timeout;
   progress news;
   news.show("removal of " + name + ": waiting until other nodes have its replicas");
-  auto answer = node ? await_leave(cluster, *node, remove_member(id, timeout)) : remove_dead(cluster, id, timeout);
+  auto answer =
+    node ? await_leave(cluster, *node, remove_member(id, timeout)) : remove_through_others(cluster, id, timeout);
+  if (node && (!answer || answer->code != status::success) && cluster.has_failed(*node)) {
+    cluster.forget(*node);
+    answer = remove_through_others(cluster, id, timeout, true);
+  }
   news.end();
   if (is_member || !answer || answer->code != status::member_not_found || !former->is_removed)
     check("removal of " + name, answer ? failure{answer->code, answer->reason} : answer.error());

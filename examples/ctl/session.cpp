@@ -83,22 +83,28 @@ failure_or<raft_actor> session::connect_to(const endpoint& where) {
   return connections_.emplace(where, *node).first->second;
 }
 
-/// A node that has left keeps its last roster and map. Each node is asked once, and names the ports of the others.
-bool session::has_left(const endpoint& where, const raft_actor& node) {
+bool session::has_failed(const raft_actor& node) {
+  auto replica = ask(node, get_partition_status{system_partition});
+  return replica && replica->code == status::success && replica->role == raft_role::failed;
+}
+
+/// A node that has left or failed keeps its last roster and map. Each node is asked once, and names the ports of the others.
+bool session::is_stale(const endpoint& where, const raft_actor& node) {
   {
     std::lock_guard lock{guard_};
-    if (auto found = left_.find(where); found != left_.end())
+    if (auto found = stale_.find(where); found != stale_.end())
       return found->second;
   }
   auto seen = ask(node, get_membership{});
   const auto* self = seen ? seen->roster.find(seen->self.id) : nullptr;
-  auto left = seen && seen->roster.version && (self == nullptr || self->role == member_role::leaving);
-  if (left)
+  auto stale =
+    seen && seen->roster.version && (self == nullptr || self->role == member_role::leaving || has_failed(node));
+  if (stale)
     learn(*seen);
   std::lock_guard lock{guard_};
   if (seen)
     reached_[seen->self.id] = where;
-  return left_[where] = left;
+  return stale_[where] = stale;
 }
 
 std::optional<endpoint> session::next_besides(const std::set<endpoint>& tried) {
@@ -114,7 +120,7 @@ raft_actor session::any_node() {
   while (auto where = next_besides(tried)) {
     tried.insert(*where);
     auto node = connect_to(*where);
-    if (node && has_left(*where, *node)) {
+    if (node && is_stale(*where, *node)) {
       former = *node;
       continue;
     }
@@ -130,7 +136,7 @@ raft_actor session::any_node() {
   }
   if (former) {
     std::call_once(warned_, [] {
-      std::cerr << "Only a node that leaves or has left the cluster answers, so its view may be old.\n";
+      std::cerr << "Only a node that has failed, leaves or has left the cluster answers, so its view may be old.\n";
     });
     return former;
   }
@@ -178,6 +184,7 @@ void session::forget(const raft_actor& node) {
     if (connected == node) {
       if (auto found = std::ranges::find(known_, where); found != known_.end())
         std::rotate(found, found + 1, known_.end()); // the other nodes are asked first
+      stale_.erase(where);
       connections_.erase(where);
       return;
     }

@@ -67,6 +67,9 @@ public:
   /// Like `node`, but does not wait for the port.
   kommander::failure_or<kommander::raft_actor> node_if_known(kommander::raft_id id);
 
+  /// True if the node's replica of partition 0 has stopped, so that it no longer sees changes of the cluster.
+  bool has_failed(const kommander::raft_actor& node);
+
   /// Forgets a node without an answer, so that the next request opens a new connection, or goes to another node.
   void forget(const kommander::raft_actor& node);
 
@@ -110,7 +113,7 @@ private:
   kommander::failure_or<kommander::raft_actor> connect_to(const kommander::endpoint& where);
   kommander::endpoint client_port_of(kommander::raft_id id); ///< Port 0: not known.
   bool awaits_port_of(kommander::raft_id id);
-  bool has_left(const kommander::endpoint& where, const kommander::raft_actor& node);
+  bool is_stale(const kommander::endpoint& where, const kommander::raft_actor& node);
   std::optional<kommander::endpoint> next_besides(const std::set<kommander::endpoint>& tried);
   void learn(const kommander::membership& seen);
   std::size_t attempts_max(); ///< Returns one more than the number of nodes, because a connection may be old.
@@ -121,8 +124,8 @@ private:
   std::once_flag warned_;
   std::mutex guard_; ///< Protects the members below.
   std::map<kommander::endpoint, kommander::raft_actor> connections_;
-  std::vector<kommander::endpoint> known_;   ///< Client ports, the preferred one first.
-  std::map<kommander::endpoint, bool> left_; ///< Results of `has_left`.
+  std::vector<kommander::endpoint> known_;    ///< Client ports, the preferred one first.
+  std::map<kommander::endpoint, bool> stale_; ///< Results of `is_stale`.
   /// Client ports that have answered. The roster has them only some time after the start of a node.
   std::map<kommander::raft_id, kommander::endpoint> reached_;
   std::optional<std::chrono::steady_clock::time_point> ports_awaited_until_; ///< Unset: no port was awaited yet.

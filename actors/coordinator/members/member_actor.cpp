@@ -66,6 +66,7 @@ public:
       [this](const system_leader_known& leader) {
         core_.tick(now());
         core_.hears_leader(leader.known);
+        system_failure_ = leader.failure;
         drive();
       },
       [this](const join_hindered& report) {
@@ -127,6 +128,8 @@ private:
       return result_of(status::invalid_argument,
                        "the request names no member: set the id of one in `node`. A node leaves "
                        "the cluster with leave_cluster");
+    if (!system_failure_.empty())
+      return without_roster(status::errored);
     auto node = !change.node || is_same_node(change.node, self) ? self : parts_.links->with_disk(change.node);
     if (change.what == membership_change::leave && node != self)
       return result_of(status::invalid_argument, "leave_cluster is only for the node itself: use remove_member for "
@@ -146,6 +149,12 @@ private:
     if (leaves) // an election may be all that is missing
       caller.check.emplace(node, parts_.options.unheard_max);
     return wait(std::move(caller));
+  }
+
+  [[nodiscard]] membership_result without_roster(status code) const {
+    return result_of(code, "this node cannot follow membership changes, so send the request to another member. Its "
+                           "replica of partition 0 has stopped: "
+                             + system_failure_);
   }
 
   static member_step step_of(membership_change change) {
@@ -265,7 +274,8 @@ private:
     }
     for (auto& caller : waiting_)
       serve(caller);
-    ask();
+    if (system_failure_.empty()) // a request based on a frozen roster could undo this node's removal
+      ask();
     if (core_.has_left() && !std::exchange(storing_, true))
       send(parts_.writer, wal_set_metadata{left_cluster_key, "1", caf::actor_cast<wal_metadata_client>(this)});
     answer_waiting();
@@ -486,6 +496,8 @@ private:
       return result_of(status::errored,
                        "this node has left the cluster: ask a member, which continues a change that has "
                        "begun. To join again, start this node with an empty log");
+    if (caller.what != wish::voter && !system_failure_.empty())
+      return without_roster(status::proposal_timeout); // the change may have been proposed already
     if (caller.what == wish::voter && !hindered_.empty())
       return result_of(status::snapshot_required, hindrance());
     if (auto refusal = may_begin(caller) ? std::nullopt : refusal_of_leave(caller))
@@ -590,6 +602,7 @@ private:
   own_votes votes_;
   bool has_replicas_ = false; ///< See `has_its_replicas`.
   std::vector<waiting> waiting_;
+  std::string system_failure_;      ///< See `system_leader_known::failure`.
   liveness_view_ptr view_;          ///< Null: not known yet.
   std::set<partition_id> hindered_; ///< Partitions that cannot catch up.
   std::uint64_t last_number_ = 0;   ///< Number of the last caller.

@@ -13,7 +13,8 @@
 namespace kommander {
 
 struct system_leader_known {
-  bool known = false; ///< True if this node knows a leader of partition 0.
+  bool known = false;       ///< True if this node knows a leader of partition 0.
+  std::string failure = {}; ///< Why this node's replica of partition 0 has stopped. Empty: it runs.
 };
 
 /// Answered when this node is a voter in the cluster and in its partitions, or after this time without progress.

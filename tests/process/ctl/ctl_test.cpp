@@ -7,6 +7,7 @@
 
 #include "tests/process/ctl/json.hpp"
 #include "tests/process/harness/program.hpp"
+#include "tests/process/harness/small_disk.hpp"
 #include "tests/process/harness/test.hpp"
 
 #include <algorithm>
@@ -200,6 +201,32 @@ CAF_TEST(dead members are removed and running ones leave) {
     output_of(servers, {"partition", "create"}, done, {2}); // the node that has left names a member
     CAF_CHECK(contains(output_of(servers, {"status"}, done, {2}), "1 of 1 member"));
   });
+}
+
+CAF_TEST(a running member with a failed disk is removed) {
+  for (auto fails_earlier : {true, false}) {
+    temporary_directory scratch;
+    small_disk disk{scratch / "disk.img", std::uint64_t{1} << 30};
+    if (skipped("the right to mount", disk.problem()))
+      return;
+    cluster servers{patient_options(1)};
+    servers.data_dir(0) = disk.path() + "/data";
+    servers.start_all();
+    client user{servers};
+    user.await_all_ready();
+    CAF_REQUIRE(eventually([&] {
+      return std::ranges::none_of(user.members(0).roster.members, [](const auto& x) { return x.client.port == 0; });
+    }));
+    CAF_REQUIRE(user.lead(1, 0));
+    if (skipped("a file system that can be aborted", disk.abort() ? "" : "it still accepts writes"))
+      return;
+    if (fails_earlier) { // otherwise the removal is the first write of partition 0 that fails
+      output_of(servers, {"partition", "prefer", "n2"}, done, {1});
+      CAF_REQUIRE(eventually([&] { return user.status(0).partitions.at(0).role == kommander::raft_role::failed; }));
+    }
+    CAF_CHECK(contains(output_of(servers, {"member", "remove", "n1", "--yes"}), "n1 is no longer a member."));
+    CAF_CHECK(user.await_voters(1, {1, 2}));
+  }
 }
 
 CAF_TEST(a program with a pin or with authorities does not talk to a node without TLS) {

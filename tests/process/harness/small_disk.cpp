@@ -76,6 +76,11 @@ bool small_disk::grow() {
   return ::mount("kommander", path_.c_str(), "tmpfs", MS_REMOUNT, "size=16g,mode=0700") == 0;
 }
 
+bool small_disk::abort() {
+  ::mount(nullptr, path_.c_str(), nullptr, MS_REMOUNT, "abort"); // some kernels report the abort itself as an error
+  return descriptor{::open((path_ + "/probe").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)}.number() < 0;
+}
+
 void small_disk::fill(std::uint64_t left) {
   descriptor file{::open((path_ + "/filler").c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)};
   if (file.number() < 0)

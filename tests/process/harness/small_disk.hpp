@@ -41,6 +41,9 @@ public:
   /// Deletes this file.
   void release();
 
+  /// Makes an ext4 file system fail all writes, as after a device error. Returns false if the kernel does not allow it.
+  bool abort();
+
 private:
   // These functions return the error.
   std::string prepare();
