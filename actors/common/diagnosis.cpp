@@ -46,6 +46,11 @@ constexpr std::string_view finding_names[] = {
   "member_joining",
   "member_in_maintenance",
   "upgrade_in_progress",
+  "store_failed",
+  "clock_skew",
+  "client_limit",
+  "zone_majority",
+  "leader_disk_slow",
 };
 static_assert(std::size(finding_names) == finding_codes);
 
@@ -77,11 +82,12 @@ std::string_view to_string(cluster_state x) noexcept {
   return name_at(x, {"healthy", "degraded", "partly_down", "down", "no_cluster"});
 }
 
-/// The codes are ordered by severity.
+/// The codes of format 1 are ordered by severity. Later ones follow them, because the values are on the wire.
 finding_severity severity_of(finding_code x) noexcept {
-  if (x < finding_code::link_down)
+  if (x < finding_code::link_down || x == finding_code::store_failed)
     return finding_severity::critical;
-  return x < finding_code::member_joining ? finding_severity::warning : finding_severity::notice;
+  auto is_planned = x >= finding_code::member_joining && x <= finding_code::upgrade_in_progress;
+  return is_planned ? finding_severity::notice : finding_severity::warning;
 }
 
 bool diagnosis::is_ready() const noexcept {

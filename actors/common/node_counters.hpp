@@ -57,6 +57,28 @@ private:
   event_counter sum_;
 };
 
+/// The last 32 durations of an operation. Their median ignores a single stall, and follows a lasting change quickly.
+class recent_durations {
+public:
+  void note(std::chrono::nanoseconds took) noexcept {
+    ring_[next_++ % size] = static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(took).count());
+  }
+
+  /// Returns 0 until half of the durations are known.
+  [[nodiscard]] std::uint64_t median_milliseconds() const noexcept {
+    std::array<std::uint64_t, size> sorted{};
+    std::copy(ring_.begin(), ring_.end(), sorted.begin());
+    std::ranges::sort(sorted);
+    return sorted[size / 2];
+  }
+
+private:
+  static constexpr std::size_t size = 32;
+
+  std::array<std::atomic<std::uint64_t>, size> ring_{};
+  std::atomic<std::size_t> next_{0};
+};
+
 struct node_counters {
   std::array<event_counter, 4> proposals; ///< Entries by `proposal_outcome`.
   time_histogram commits;                 ///< From the proposal to the answer.

@@ -84,6 +84,7 @@ std::vector<finding> finding_list::take() {
       result.push_back(std::move(each));
     }
   found_.clear();
+  std::ranges::stable_sort(result, std::greater{}, &finding::severity);
   return result;
 }
 

@@ -12,6 +12,9 @@ namespace kommander {
 /// Time without progress after which a replica, an operation or a compaction has a finding.
 inline constexpr std::chrono::seconds stall_time{30};
 
+/// Median WAL write from which a leader's disk is compared with its followers' disks.
+inline constexpr std::uint64_t slow_write_milliseconds = 20;
+
 /// Commit index of each partition that has a leader and is awake.
 using commit_marks = std::map<partition_id, log_index>;
 

@@ -270,7 +270,9 @@ private:
     auto written = slow_.time([&] { return log_->write(group); });
     if (options_.counters && (written.ok() || written.error().code != status::disk_full)) {
       auto& counters = *options_.counters;
-      counters.times.note(std::chrono::steady_clock::now() - begun);
+      auto took = std::chrono::steady_clock::now() - begun;
+      counters.times.note(took);
+      counters.recent.note(took);
       (written.ok() ? counters.group_writes : counters.failed_groups).fetch_add(1, std::memory_order_relaxed);
       if (written.ok()) {
         counters.writes.fetch_add(group.size(), std::memory_order_relaxed);

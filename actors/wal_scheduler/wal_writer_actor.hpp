@@ -112,6 +112,7 @@ struct wal_writer_counters {
   std::atomic<std::uint64_t> entries{0};       ///< Entries in them.
   std::atomic<std::uint64_t> failed_groups{0}; ///< Failed writes to the log.
   time_histogram times;                        ///< Durations of the writes.
+  recent_durations recent;                     ///< Durations of the last writes.
 };
 
 struct wal_writer_options : wal_settings {

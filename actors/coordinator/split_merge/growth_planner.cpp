@@ -32,6 +32,10 @@ bool holds_growth_back(finding_code code) {
     case finding_code::certificate_not_loaded:
     case finding_code::credentials_refused:
     case finding_code::credentials_differ:
+    case finding_code::clock_skew:
+    case finding_code::client_limit:
+    case finding_code::zone_majority:
+    case finding_code::leader_disk_slow:
     case finding_code::cluster_near_limit: return false;
     default: return true;
   }
