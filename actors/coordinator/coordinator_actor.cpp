@@ -128,7 +128,7 @@ public:
       [this](const change_partitions& change) { return on_change(change); },
       [this](const map_update& update) { on_map(update.map); },
       [this](const system_leadership& leadership) {
-        core_.begin_with_version(leadership.first_machine_version);
+        core_.begin_with_version(leadership.first_machine_version, leadership.first_format);
         tick_all();
         for (auto* each : duties_)
           each->leads(leadership.term);

@@ -20,6 +20,7 @@ namespace kommander {
 struct system_leadership {
   std::optional<raft_term> term;
   std::uint32_t first_machine_version = 1; ///< Version of the state machine for the first map, if there is none yet.
+  std::uint8_t first_format = 1;           ///< Format of that map.
 };
 
 /// Sent to itself while a duty or a caller needs the time.

@@ -122,6 +122,15 @@ void node_identity::take_card(const node_card& peer) {
   std::erase_if(superseded_, [this](raft_id node) { return !starts_.contains(node); });
 }
 
+std::uint8_t node_identity::lowest_format(const std::vector<node_info>& nodes) const {
+  std::lock_guard guard{mutex_};
+  auto lowest = own_.format;
+  for (const auto& node : nodes)
+    if (auto found = cards_.find(node.id); !is_same_node(node.id, own_.node))
+      lowest = std::min<std::uint8_t>(lowest, found != cards_.end() ? found->second.format : 1);
+  return lowest;
+}
+
 std::uint32_t node_identity::lowest_machine_version(const std::vector<node_info>& nodes) const {
   std::lock_guard guard{mutex_};
   auto lowest = own_.machine_version;

@@ -70,6 +70,9 @@ public:
     own_.machine_version = version;
   }
 
+  /// Returns the newest format that this node and all of `nodes` are known to read.
+  [[nodiscard]] std::uint8_t lowest_format(const std::vector<node_info>& nodes) const;
+
   /// Returns the lowest version of the state machine on this node, and on those of `nodes` that have shown their cards.
   [[nodiscard]] std::uint32_t lowest_machine_version(const std::vector<node_info>& nodes) const;
 

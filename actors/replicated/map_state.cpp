@@ -118,6 +118,8 @@ map_outcome map_state::apply(operation_id, const map_initialize& command) {
   if (map_.version)
     return repeated({}, {}); // each new leader may repeat it
   map_.roster = first_roster(command.members);
+  if (!map_.roster.members.empty())
+    map_.format = common_to_all(map_.roster, &member_info::format);
   map_.machine_version = command.machine_version;
   for (auto& member : map_.roster.members)
     member.machine_version = command.machine_version;
@@ -148,6 +150,7 @@ map_outcome map_state::apply(operation_id, const map_restore& command) {
       return occupied(operation, operation.source);
   auto founder = command.founder;
   founder.role = member_role::voter;
+  founder.format = map_.format;
   founder.machine_version = map_.machine_version;
   founder.joined = map_.roster.version + 1;
   if (auto wrong = wrong_with_first({founder}); !wrong.empty())

@@ -345,6 +345,7 @@ cluster_roster first_roster(const std::vector<member_info>& members) {
     member_info first{member.id, member.address, member.zone, member_role::voter, result.version};
     first.name = member.name;
     first.client = member.client;
+    first.format = member.format;
     result.members.push_back(std::move(first));
   }
   return result;

@@ -39,8 +39,10 @@ public:
   void answered(std::uint64_t number, const control_result& result);
   void answered(std::uint64_t number, const range_part& part);
 
-  /// Sets the version of the state machine with which a new cluster begins.
-  void begin_with_version(std::uint32_t version) noexcept {
+  /// Sets the version of the state machine and the format with which a new cluster begins.
+  void begin_with_version(std::uint32_t version, std::uint8_t format = 1) noexcept {
+    for (auto& member : options_.initial_members)
+      member.format = format;
     first_machine_version_ = version;
   }
 

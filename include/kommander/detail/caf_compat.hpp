@@ -135,7 +135,16 @@ inspect_result<Inspector> inspect_fields(Inspector& f, [[maybe_unused]] std::tup
   } else {
     if (!is_loading<Inspector>)
       packed = std::apply([](auto&... values) { return cafx::save(nullptr, values...); }, added);
-    auto unpack = [&](auto&... values) { return packed.empty() || cafx::load(nullptr, packed, values...); };
+    // An older sender knows only the first of these fields.
+    auto unpack = [&](auto&... values) {
+      std::string_view rest = packed;
+      auto next = [&](auto& value) {
+        auto ok = cafx::load(nullptr, rest, value);
+        rest.remove_prefix(std::min(rest.size(), cafx::save(nullptr, value).size()));
+        return ok;
+      };
+      return ((rest.empty() || next(values)) && ...);
+    };
     return inspect_then(
       f, [&] { return loaded(std::apply(unpack, added)); }, fields..., packed);
   }

@@ -112,7 +112,12 @@ named_samples samples_between_nodes() {
   node.partitions.emplace_back().peers.emplace_back();
   node.disconnected = {raft_id{2}};
   node.refusals = {"reason"};
-  all["node_status"] = sample_of(node, decode_node_status);
+  node.wal_write_milliseconds = 7;
+  all["node_status"] = {std::string{encode(node, 1).view()}, [](const bytes& input) {
+                          auto found = decode_node_status(input);
+                          return found ? std::string{encode(*found, 1).view()} : std::string{};
+                        }};
+  all["node_status_2"] = sample_of(node, decode_node_status);
   return all;
 }
 
@@ -196,12 +201,25 @@ named_samples samples(caf::actor_system& system) {
   return all;
 }
 
-std::map<std::string, std::string> read_golden(const std::string& file_name = "format-1.txt") {
+std::map<std::string, std::string> read_golden(const std::string& file_name) {
   std::map<std::string, std::string> all;
   std::ifstream file{golden + "/" + file_name};
   for (std::string name, content; file >> name >> content;)
     all[name] = from_hex(content);
   return all;
+}
+
+/// Compares two field lists of the form "type,(added),fixed)". The added part is optional, and only its end may grow.
+bool only_adds_fields(std::string older, std::string newer) {
+  auto take_added = [](std::string& list) {
+    auto begin = list.find(",(");
+    if (begin == std::string::npos)
+      return std::string{};
+    auto added = list.substr(begin, list.find(')') - begin);
+    list.erase(begin, added.size() + 1);
+    return added + ",";
+  };
+  return take_added(newer).starts_with(take_added(older)) && older == newer;
 }
 
 struct config : caf::actor_system_config {
@@ -241,26 +259,33 @@ std::size_t run_node(const std::string& log, std::size_t more) {
 
 } // namespace
 
-CAF_TEST(all messages and records are those of format 1) {
+CAF_TEST(all messages and records are those of format 1 or extend them) {
   config settings;
   caf::actor_system system{settings};
-  auto known = read_golden();
+  auto released = read_golden("format-1.txt");
   auto present = samples(system);
-  if (updates) {
-    std::ofstream file{golden + "/format-1.txt"};
-    for (auto& [name, each] : present)
-      file << name << " " << hex(known.contains(name) ? known[name] : each.content) << "\n";
-    file.close();
-    known = read_golden();
-  }
   if (cafx::major_version > 0) // the generations do not talk to each other, and encode an absent value differently
     for (const auto& [name, content] : read_golden("format-1-caf1.txt"))
-      known[name] = content;
+      released[name] = content;
+  if (updates) {
+    std::ofstream file{golden + "/format-2.txt"};
+    for (const auto& [name, each] : present)
+      if (!released.contains(name) || released[name] != each.content)
+        file << name << " " << hex(each.content) << "\n";
+  }
+  auto known = read_golden("format-2.txt");
+  known.insert(released.begin(), released.end());
   CAF_CHECK_EQUAL(known.size(), present.size());
   for (const auto& [name, each] : present) {
     CAF_MESSAGE(name);
     CAF_CHECK_EQUAL(hex(each.content), hex(known[name]));
     CAF_CHECK_EQUAL(hex(each.repeat(bytes{known[name]})), hex(known[name]));
+    if (!released.contains(name) || released[name] == each.content)
+      continue;
+    if (name.starts_with("fields_of_"))
+      CAF_CHECK(only_adds_fields(released[name], each.content));
+    else // a client message: the missing fields get their defaults, which the sample has too
+      CAF_CHECK_EQUAL(hex(each.repeat(bytes{released[name]})), hex(each.content));
   }
 }
 
@@ -287,8 +312,13 @@ struct second {
   std::string added = "default";
 };
 
+struct third : second {
+  std::uint32_t latest = 3;
+};
+
 KOMMANDER_INSPECT(first, x.name, x.number)
 KOMMANDER_INSPECT_WITH(second, (x.added), x.name, x.number)
+KOMMANDER_INSPECT_WITH(third, (x.added, x.latest), x.name, x.number)
 
 template <class To, class From>
 std::pair<To, std::string> send(caf::actor_system& system, From from) {
@@ -313,4 +343,9 @@ CAF_TEST(client messages may get fields in a later release) {
   CAF_CHECK_EQUAL(newer.added, "default");
   CAF_CHECK_EQUAL(end, "the next value");
   CAF_CHECK_EQUAL((releases::send<releases::second>(system, releases::second{"z", 9, "more"}).first.added), "more");
+  auto newest = releases::send<releases::third>(system, releases::second{"z", 9, "more"}).first;
+  CAF_CHECK(newest.added == "more" && newest.latest == 3);
+  newest.latest = 4;
+  CAF_CHECK_EQUAL(releases::send<releases::third>(system, newest).first.latest, 4u);
+  CAF_CHECK_EQUAL(releases::send<releases::second>(system, newest).first.added, "more");
 }

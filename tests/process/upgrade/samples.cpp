@@ -239,7 +239,8 @@ named_samples samples_of_services() {
   return filled_samples<step, actor_record, batch_receipt, key_row, link_row, inbox_receipt, timer_row, effect_row,
                         dead_letter, garbage_row, detail::table_head, host_task, batch_result, acknowledgement,
                         store_question, pulled, inspection_question, listed_part, counted_part, actor_details,
-                        kv::wire::command, kv::wire::receipt, kv::wire::question, kv::wire::part, kv::lease_info>();
+                        kv::wire::command, kv::wire::receipt, kv::wire::question, kv::wire::part, kv::lease_info,
+                        guarded_value>();
 }
 
 named_samples samples_of_small_formats() {

@@ -67,14 +67,14 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto present = servers.program(0);
     user.run();
     change_release(servers, user, 0, next);
-    CAF_CHECK(await_formats(user, {1, 1, 2}));
+    CAF_CHECK(await_formats(user, {2, 2, 3}));
     change_release(servers, user, 1, next);
-    CAF_CHECK(await_formats(user, {1, 2, 2}));
+    CAF_CHECK(await_formats(user, {2, 3, 3}));
     change_release(servers, user, 0, present);
-    CAF_CHECK(await_formats(user, {1, 1, 2}));
+    CAF_CHECK(await_formats(user, {2, 2, 3}));
     change_release(servers, user, 0, next);
     change_release(servers, user, 2, next);
-    CAF_CHECK(await_formats(user, {2, 2, 2}));
+    CAF_CHECK(await_formats(user, {3, 3, 3}));
 
     // From now on, the new entry is possible, and the way back is closed.
     CAF_CHECK_EQUAL(user.change(1, prefer_zone("next")).reason, "");
@@ -86,7 +86,7 @@ CAF_TEST(servers move to the next release under load and one returns meanwhile) 
     auto refused = run_program(servers.scratch(), line);
     CAF_MESSAGE(refused.output);
     CAF_CHECK(refused.end == (ending{cannot_run, 0}));
-    CAF_CHECK(refused.says("the log has format 2, but this release reads only formats 1 to 1"));
+    CAF_CHECK(refused.says("the log has format 3, but this release reads only formats 1 to 2"));
     line.emplace_back("--check");
     CAF_CHECK(run_program(servers.scratch(), line).end == (ending{cannot_run, 0}));
     servers.start(2);
