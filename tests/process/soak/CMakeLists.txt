@@ -3,5 +3,5 @@ if(NOT TARGET kommander-server)
   return()
 endif()
 kommander_tests(soak SOURCES soak_test.cpp checks_test.cpp account.cpp events.cpp handbook.cpp life.cpp load.cpp
-                observer.cpp site.cpp stall_watch.cpp values.cpp writer.cpp
+                greedy_client.cpp observer.cpp site.cpp stall_watch.cpp values.cpp writer.cpp
                 LINK process_harness kommander_kv kommander kommander_linearizability CppHttplib::CppHttplib TIMEOUT 600)

@@ -1,6 +1,8 @@
 // The events of a run. Each ends its fault; `life::go_through` then waits until the cluster is healthy.
 #include "tests/process/soak/life.hpp"
 
+#include "tests/process/soak/greedy_client.hpp"
+
 #include <spdlog/fmt/fmt.h>
 
 #include <filesystem>
@@ -15,6 +17,24 @@ namespace {
 
 std::size_t after(std::size_t node, std::size_t steps = 1) {
   return (node + steps) % site::size;
+}
+
+/// Flips one bit in a random table or blob file, and returns its path. Empty: no file could be changed.
+std::filesystem::path flip_bit(const std::string& directory, std::mt19937_64& random) {
+  std::vector<std::filesystem::path> files;
+  for (const auto& file : std::filesystem::directory_iterator{directory})
+    if (file.path().extension() == ".sst" || file.path().extension() == ".blob")
+      files.push_back(file.path());
+  if (files.empty())
+    return {};
+  const auto& path = files[random() % files.size()];
+  std::fstream file{path, std::ios::in | std::ios::out | std::ios::binary | std::ios::ate};
+  std::streamoff size = file.tellg();
+  if (size <= 0)
+    return {};
+  auto position = static_cast<std::streamoff>(random() % static_cast<std::uint64_t>(size));
+  auto byte = file.seekg(position).get();
+  return file.seekp(position).put(static_cast<char>(byte ^ 1)).flush() ? path : std::filesystem::path{};
 }
 
 } // namespace
@@ -123,6 +143,46 @@ void life::fill_disks() {
   other_program = {};
   for (std::size_t node = 0; node < site::size; ++node)
     place_.disk(node).release();
+}
+
+/// Nobody repairs this fault: a read, a compaction or the scrub must find it, and the node must rebuild its store.
+void life::damage_store() {
+  auto node = any_node();
+  auto name = cluster::name_of(node);
+  auto directory = place_.nodes().store_path(node);
+  steps_.await_status(0, {"partition", "transfer", to_string(clients_.files().partition()), name});
+  std::filesystem::remove(directory + "/rebuilds"); // a run of hours would reach the daily limit
+  watch_.expect({finding_code::store_failed});
+  std::optional<std::uint64_t> rebuilds;
+  std::filesystem::path damaged;
+  watch_.await(name + " has rebuilt its store", [&] {
+    auto is_gone = !std::filesystem::exists(damaged); // a compaction may drop the file without reading that bit
+    auto status = watch_.status_of(node);
+    if (!status || !status->store_failure.empty() || status->store_rebuilding)
+      return false;
+    rebuilds = rebuilds.value_or(status->store_rebuilds);
+    if (status->store_rebuilds > *rebuilds)
+      return true;
+    if (is_gone && !(damaged = flip_bit(directory, random_)).empty())
+      step("a flipped bit in " + damaged.filename().string() + " of " + name);
+    return false;
+  });
+  step(name + " has rebuilt its store");
+  steps_.compare(place_.nodes(), node, clients_.files(), clients_.files().count().latest);
+}
+
+// -- clients ----------------------------------------------------------------------------------------------------------
+
+void life::run_greedy_client() {
+  const std::string key = "greedy/value";
+  watch_.await("the large value is stored", [&] { return clients_.store().put(key, std::string(mebibyte, 'x')).ok(); });
+  watch_.await("HTTP serves it", [&] { return place_.nodes().http_status(0, "/v1/kv/" + key) == 200; });
+  greedy_client greedy{place_.nodes(), key};
+  watch_.await("the greedy client gets responses", [&] { return greedy.completed() > 0; });
+  hold();
+  steps_.await_writes();
+  steps_.await_status(0, {"health"});
+  step(fmt::format("it ends after {} reads", greedy.completed()));
 }
 
 // -- links ------------------------------------------------------------------------------------------------------------

@@ -68,7 +68,8 @@ std::vector<life::event> life::round() {
   std::vector<event> all{
     {"rolling restart", &life::restart_all},       {"kill of one node", &life::kill_one},
     {"replaced disk", &life::replace_disks},       {"full disks", &life::fill_disks, place_.disk_problem()},
-    {"slow links", &life::slow_links, no_network}, {"backup", &life::back_up}};
+    {"slow links", &life::slow_links, no_network}, {"backup", &life::back_up},
+    {"damaged store", &life::damage_store},        {"greedy client", &life::run_greedy_client}};
   if (run_.is_long())
     all.insert(all.end(), {{"kill of two nodes", &life::kill_majority},
                            {"kill of all nodes", &life::kill_all},

@@ -40,6 +40,8 @@ private:
   void kill_all();
   void replace_disks();
   void fill_disks();
+  void damage_store();
+  void run_greedy_client();
   void slow_links();
   void cut_link();
   void back_up();

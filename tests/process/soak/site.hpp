@@ -27,6 +27,10 @@ public:
     handles_.erase(node);
   }
 
+  [[nodiscard]] kommander::endpoint http_endpoint(std::size_t node) const {
+    return {client_address(node).host, http_ports_[node]};
+  }
+
   /// Returns the status of a request to the HTTP port. 0: no answer.
   [[nodiscard]] int http_status(std::size_t node, const std::string& path) const;
 
@@ -50,6 +54,10 @@ std::uint64_t compaction_bytes(const plan& run);
 class site {
 public:
   static constexpr std::size_t size = 3;
+
+  struct config : caf::actor_system_config {
+    config();
+  };
 
   explicit site(const plan& run);
   ~site();
@@ -77,10 +85,6 @@ public:
   }
 
 private:
-  struct config : caf::actor_system_config {
-    config();
-  };
-
   process_test::network net_{size};
   config config_;
   std::unique_ptr<caf::actor_system> system_;

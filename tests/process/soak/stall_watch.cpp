@@ -11,11 +11,12 @@ using kommander::finding_code;
 namespace {
 
 bool can_explain_a_stall(const finding& x) {
-  static const std::set harmless{finding_code::few_voters,           finding_code::compaction_stalled,
-                                 finding_code::disk_near_limit,      finding_code::sessions_near_limit,
-                                 finding_code::cluster_near_limit,   finding_code::descriptors_near_limit,
-                                 finding_code::certificate_near_end, finding_code::certificate_not_loaded,
-                                 finding_code::replica_behind,       finding_code::overloaded};
+  static const std::set harmless{
+    finding_code::few_voters,           finding_code::compaction_stalled,     finding_code::disk_near_limit,
+    finding_code::sessions_near_limit,  finding_code::cluster_near_limit,     finding_code::descriptors_near_limit,
+    finding_code::certificate_near_end, finding_code::certificate_not_loaded, finding_code::replica_behind,
+    finding_code::overloaded,           finding_code::client_limit,           finding_code::clock_skew,
+    finding_code::zone_majority,        finding_code::leader_disk_slow};
   return x.severity != kommander::finding_severity::notice && !harmless.contains(x.code);
 }
 
