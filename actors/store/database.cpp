@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <cstdarg>
 #include <filesystem>
 #include <system_error>
@@ -73,18 +74,22 @@ public:
 
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override {
     detail::record_manifest_size(*db);
+    gate_.update([this] { ++gate_.completed_flushes; });
   }
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
     if (is_lack(*error))
       *error = rocksdb::Status{*error, rocksdb::Status::Severity::kHardError};
     else
       health_->stop(error->ToString());
-    gate_.has_had_error = true;
-    if (is_compacting_) {
-      std::lock_guard guard{gate_.mutex};
-      gate_.compaction_has_failed = true;
-    }
+    std::unique_lock guard{gate_.mutex};
+    gate_.error = *error;
+    if (!is_compacting_ && reason != rocksdb::BackgroundErrorReason::kCompaction) // `CompactFiles` reports no start
+      gate_.flush_has_failed = true;
+    gate_.changed.notify_all();
+    gate_.changed.wait(guard, [this] {
+      return gate_.flush_has_failed || gate_.db == nullptr || (gate_.callers == 0 && !gate_.has_pending_flush());
+    });
   }
 
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* by_itself) override {
@@ -97,6 +102,28 @@ private:
   static inline thread_local bool is_compacting_ =
     false; ///< The reason of an error does not tell who has written the manifest.
 };
+
+/// By default, a flush would wait for compactions to catch up.
+rocksdb::FlushOptions at_once() {
+  rocksdb::FlushOptions options;
+  options.allow_write_stall = true;
+  return options;
+}
+
+/// After a failed manifest write, `Resume` asserts that file deletions are disabled. `SetOptions` and `CompactFiles` leave them enabled.
+rocksdb::Status resume_keeping_files(auto& db) {
+  db.DisableFileDeletions().PermitUncheckedError();
+  auto outcome = db.Resume();
+  if (outcome.ok() && ROCKSDB_MAJOR < 8)
+    return outcome; // it has released all holds, and a new one would belong to a compaction that has just failed
+  if constexpr (requires {
+                  db.EnableFileDeletions(false);
+                }) // older releases would otherwise override RocksDB's own hold
+    db.EnableFileDeletions(false).PermitUncheckedError();
+  else
+    db.EnableFileDeletions().PermitUncheckedError();
+  return outcome;
+}
 
 std::size_t buffer_bytes(const store_options& options) {
   return options.memory_bytes / 8;
@@ -129,7 +156,9 @@ void tune_compactions(rocksdb::Options& all) {
   all.max_bytes_for_level_base = 32 * mebibyte; // each compaction of new files writes this level again
   all.level0_file_num_compaction_trigger = 8;
   all.level0_slowdown_writes_trigger = 40;
-  all.level0_stop_writes_trigger = 60;
+  // A backlog throttles writes but never blocks them, because a failing compaction waits for them (`flush_gate`).
+  all.level0_stop_writes_trigger = INT_MAX;
+  all.hard_pending_compaction_bytes_limit = 0;
   all.compression = rocksdb::kNoCompression; // processor time is scarcer than disk space
   all.bytes_per_sync = mebibyte;             // a large sync would delay those of the Raft log
   all.enable_blob_files = true;              // compactions then do not copy large values
@@ -180,6 +209,38 @@ void throw_damaged(const std::string& what) {
   throw store_failure{"it has a damaged " + what};
 }
 
+void flush_gate::reset(rocksdb::DB* current) {
+  update([&] {
+    db = current;
+    error = {};
+    flush_has_failed = false;
+  });
+}
+
+rocksdb::Status flush_gate::admit(const std::function<rocksdb::Status()>& call) {
+  {
+    std::lock_guard guard{mutex};
+    if (!error.ok())
+      return error;
+    ++callers;
+  }
+  struct scope {
+    flush_gate& gate;
+    ~scope() {
+      std::lock_guard guard{gate.mutex};
+      if (--gate.callers == 0 && !gate.error.ok())
+        gate.changed.notify_all();
+    }
+  } until_return{*this};
+  return call();
+}
+
+bool flush_gate::has_pending_flush() const {
+  std::uint64_t buffers = 0;
+  db->GetIntProperty(rocksdb::DB::Properties::kNumImmutableMemTable, &buffers);
+  return buffers > 0;
+}
+
 database::database(store_options options, const std::string& rules) : options_{std::move(options)}, rules_{rules} {
   namespace fs = std::filesystem;
   fs::create_directories(folder());
@@ -196,6 +257,7 @@ database::~database() {
     sync();
   } catch (const std::exception&) { // the next start gets these entries from the log
   }
+  gate_.reset(nullptr);
 }
 
 store_directory database::directory() const {
@@ -210,6 +272,7 @@ void database::open() {
   check_files(all);
   lock.reset();
   all.listeners.push_back(std::make_shared<background_events>(health, gate_));
+  gate_.reset(nullptr);
   rocksdb::DB* opened = nullptr;
   auto outcome = rocksdb::DB::Open(all, folder(), &opened);
   db_.reset(opened);
@@ -223,6 +286,7 @@ void database::open() {
     db_.reset();
     throw std::runtime_error{outcome.ToString()};
   }
+  gate_.update([&] { gate_.db = opened; }); // keeps the error of an early compaction
   detail::record_manifest_size(*db_);
   reclaim_ = {};
   reclaim_space();
@@ -294,9 +358,9 @@ void database::replace() {
   try {
     if (db_) // otherwise an earlier attempt has already counted this rebuild
       directory().begin_set_aside();
+    gate_.reset(nullptr);
     db_.reset();
     empty_.clear();
-    gate_.has_had_error = false;
     open();
     health->note_replaced();
   } catch (const std::exception& why) {
@@ -406,7 +470,10 @@ std::uint64_t database::digest_of(const std::string& prefix, const std::vector<s
 }
 
 snapshot_ptr database::snapshot() const {
-  return {db_->GetSnapshot(), [db = db_.get()](const rocksdb::Snapshot* old) { db->ReleaseSnapshot(old); }};
+  return {db_->GetSnapshot(), [this, db = db_.get()](const rocksdb::Snapshot* old) {
+            std::lock_guard guard{resuming_};
+            db->ReleaseSnapshot(old);
+          }};
 }
 
 std::uint64_t database::write(rocksdb::WriteBatch& changes) {
@@ -414,7 +481,7 @@ std::uint64_t database::write(rocksdb::WriteBatch& changes) {
   empty_ranges::writer announced{empty_, changes};
   rocksdb::WriteOptions in_memory;
   in_memory.disableWAL = true;
-  require_ok(db_->Write(in_memory, &changes));
+  require_ok(gate_.admit([&] { return db_->Write(in_memory, &changes); }));
   auto first_sync = begun_ + 1;
   unsynced_bytes_ += changes.GetDataSize() + changes.Count() * record_overhead_bytes;
   return first_sync;
@@ -425,20 +492,33 @@ void database::await_compactions() {
   db_->ContinueBackgroundWork().PermitUncheckedError();
 }
 
-void database::flush() {
-  // `Resume` would wait for a running compaction as well, but lose its own flush if that compaction failed.
-  if (gate_.compaction_has_failed.exchange(false) || gate_.has_had_error)
-    await_compactions();
-  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
-  // waiting. `Resume` flushes and waits in exactly that state, so it must precede each flush.
-  require_ok(db_->Resume());
-  std::lock_guard guard{gate_.mutex};
+void database::resume() {
+  if (std::lock_guard guard{gate_.mutex}; gate_.error.ok())
+    return;
+  await_compactions(); // the error is then in effect: RocksDB rejects writes and starts no jobs
   require_working();
-  if (gate_.compaction_has_failed)
-    require_ok(rocksdb::Status::NoSpace("a compaction has failed"));
-  rocksdb::FlushOptions at_once;
-  at_once.allow_write_stall = true;
-  require_ok(db_->Flush(at_once));
+  // This only seals the write buffer. If `Resume` did that, it would start an already queued flush ahead of its own.
+  db_->Flush(at_once()).PermitUncheckedError();
+  std::lock_guard guard{resuming_};
+  has_resumed_ = true;
+  gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again
+  auto outcome = resume_keeping_files(*db_);
+  if (!outcome.ok())
+    gate_.update([&] { gate_.error = outcome; });
+  require_ok(outcome);
+}
+
+rocksdb::Status database::flush() {
+  auto outcome = gate_.admit([&] { return db_->Flush(at_once()); });
+  if (!outcome.ok() || !has_resumed_)
+    return outcome;
+  // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
+  // waiting. A flush that is already running may lack the latest writes, but the one after it has them.
+  std::unique_lock guard{gate_.mutex};
+  auto enough = gate_.completed_flushes + 2;
+  gate_.changed.wait(
+    guard, [&] { return gate_.flush_has_failed || gate_.completed_flushes >= enough || !gate_.has_pending_flush(); });
+  return gate_.flush_has_failed ? gate_.error : outcome;
 }
 
 void database::sync() {
@@ -452,7 +532,8 @@ void database::sync() {
   logged_bytes_ = 0;
   is_hasty_ = false;
   auto number = ++begun_;
-  flush();
+  resume();
+  require_ok(flush());
   synced_ = number;
   auto rounds = idle_rounds_ = std::exchange(reclaim_.paused_rounds, 0);
   measure_disk();
@@ -564,8 +645,9 @@ void database::compact_while_idle() {
   if ((reclaim_.blob_share > 0 && !is_tight_) || new_files != "0") {
     rocksdb::WriteOptions in_memory;
     in_memory.disableWAL = true;
-    if (db_->Delete(in_memory, "a").ok() && db_->Delete(in_memory, "q").ok())
-      db_->Flush({}).PermitUncheckedError(); // the next sync meets the error again
+    auto remove = [&](const char* key) { return gate_.admit([&] { return db_->Delete(in_memory, key); }).ok(); };
+    if (remove("a") && remove("q"))
+      flush().PermitUncheckedError(); // the next sync meets the error again
   }
   db_->SuggestCompactRange(db_->DefaultColumnFamily(), nullptr, nullptr).PermitUncheckedError();
 }

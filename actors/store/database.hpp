@@ -10,6 +10,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <condition_variable>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -77,12 +78,35 @@ struct reclaim_state {
   unsigned paused_rounds = 0; ///< Idle rounds that continue after the next successful sync.
 };
 
-/// RocksDB 7.8 never runs a flush if a compaction fails between its scheduling and its start, and `Resume` then waits for it forever.
-/// So the error of a compaction waits for the flush of a sync, and the next sync waits for the end of that compaction.
+/// Keeps RocksDB 7.8 from losing a flush. A flush job that starts after a background error, and outside `Resume`, exits but leaves
+/// its request queued. RocksDB then never schedules another, and the next `Resume` hangs. Two rules prevent that:
+///
+/// 1. A compaction's error takes effect only when no flush is pending and none can be requested. A flush's own error is harmless,
+///    because it occupies the only flush slot.
+/// 2. `Resume` runs only after an error, and alone. If another job failed meanwhile, it would return before its flush had started.
 struct flush_gate {
-  std::mutex mutex;
-  std::atomic<bool> compaction_has_failed{false};
-  std::atomic<bool> has_had_error{false}; ///< Of any flush or compaction, since the database was opened.
+  std::mutex mutex; ///< Protects the fields below.
+  std::condition_variable changed;
+  rocksdb::DB* db = nullptr; ///< Null while the database opens or closes.
+  rocksdb::Status error;     ///< Rejects writes and flushes until the next `Resume`.
+  bool flush_has_failed = false;
+  unsigned callers = 0; ///< Writes and flushes in progress.
+  std::uint64_t completed_flushes = 0;
+
+  void update(const auto& change) {
+    std::lock_guard guard{mutex};
+    change();
+    changed.notify_all();
+  }
+
+  /// Forgets the error, and watches this database from now on.
+  void reset(rocksdb::DB* current);
+
+  /// Runs a call that may schedule a flush, or returns `error`.
+  rocksdb::Status admit(const std::function<rocksdb::Status()>& call);
+
+  /// Requires `mutex` and `db`.
+  [[nodiscard]] bool has_pending_flush() const;
 };
 
 class database {
@@ -169,7 +193,8 @@ public:
 private:
   void open();
   void check_files(const rocksdb::Options& all) const;
-  void flush();
+  void resume();
+  rocksdb::Status flush();
   void await_compactions();
   void require_working() const;
   void require_ok(const rocksdb::Status& outcome) const; ///< Unlike the free function, it also stops the store.
@@ -188,6 +213,8 @@ private:
   mutable std::shared_mutex in_use_; ///< Exclusive while `db_` is replaced.
   scrubber scrubber_;
   std::mutex syncing_;
+  mutable std::mutex resuming_; ///< Releasing a snapshot schedules background jobs, so it must not overlap `Resume`.
+  bool has_resumed_ = false;    ///< Protected by `syncing_`.
   mutable empty_ranges empty_;
   reclaim_state reclaim_; ///< Protected by `syncing_`.
   std::atomic<std::uint64_t> reserve_bytes_{0};

@@ -3,6 +3,9 @@
 
 #include <caf/test/unit_test.hpp>
 
+#include <future>
+#include <map>
+
 #include "tests/support/eventually.hpp"
 #include "tests/support/text.hpp"
 #include "tests/unit/store/direct_store.hpp"
@@ -17,13 +20,28 @@ using wal_test::disk_fault;
 namespace {
 
 /// RocksDB sleeps for a second after each error.
-class hasty_env final : public rocksdb::EnvWrapper {
+class hasty_env : public rocksdb::EnvWrapper {
 public:
   explicit hasty_env(std::shared_ptr<rocksdb::FileSystem> files) : EnvWrapper{rocksdb::Env::Default()} {
     file_system_ = std::move(files);
   }
 
   void SleepForMicroseconds(int) override {}
+};
+
+/// Hands background jobs to the test while `is_holding` is set.
+struct holding_env final : hasty_env {
+  using hasty_env::hasty_env;
+
+  void Schedule(void (*job)(void*), void* argument, Priority pool, void* tag, void (*cancel)(void*)) override {
+    if (is_holding)
+      held[pool] = [job, argument] { job(argument); };
+    else
+      hasty_env::Schedule(job, argument, pool, tag, cancel);
+  }
+
+  std::atomic<bool> is_holding{false};
+  std::map<Priority, std::function<void()>> held;
 };
 
 std::shared_ptr<wal_test::fault_plan> plan_of(disk_fault kind) {
@@ -77,6 +95,8 @@ CAF_TEST(a partition continues after a full disk at each operation) {
       CAF_REQUIRE(patiently([&] { return x.at().handle(numbered(i)); }).results.size() == 1);
       thrown_by([&] { x.shared->db.sync(); }); // the next write gets the error
       CAF_REQUIRE(count_rows(x.list()) == i);
+      if (i == 1)
+        x.shared->db.snapshot().reset(); // starts a compaction, whose error races with the next flush
     }
     auto all = x.snapshot().data;
     import_state first{two, 1, log_index{entries}, 0, all.slice(0, 7000), false};
@@ -91,6 +111,34 @@ CAF_TEST(a partition continues after a full disk at each operation) {
       CAF_REQUIRE(x.open(partition).index == log_index{entries} && count_rows(x.list(partition)) == entries);
   }
   CAF_CHECK(faults > 5 * entries);
+}
+
+CAF_TEST(a flush survives a compaction that fails before it starts) {
+  auto plan = plan_of(disk_fault::full);
+  holding_env env{std::make_shared<wal_test::failing_disk>(plan)};
+  direct_store x;
+  x.shared.reset();
+  x.shared = std::make_shared<row_storage::shared_store>(
+    store_options{x.directory / "store", least_memory, false, &env}, script_rules());
+  std::uint64_t written = 0;
+  x.at().handle(numbered(++written));
+  x.shared->db.sync();
+  env.is_holding = true;
+  x.shared->db.snapshot().reset();
+  CAF_REQUIRE(env.held.contains(rocksdb::Env::LOW));
+  while (!env.held.contains(rocksdb::Env::HIGH)) // until a full buffer schedules its own flush
+    x.at().handle(numbered(++written));
+  env.is_holding = false;
+  plan->fails_from = 0;
+  auto compaction = std::async(std::launch::async, env.held[rocksdb::Env::LOW]);
+  CAF_CHECK(compaction.wait_for(200ms) == std::future_status::timeout); // it cannot end before the flush
+  std::async(std::launch::async, env.held[rocksdb::Env::HIGH]).get();
+  compaction.get();
+  plan->fails_from = UINT64_MAX;
+  x.shared->db.sync();
+  plan->fails_from = 0;
+  x.restart();
+  CAF_CHECK(x.open().index == log_index{written});
 }
 
 CAF_TEST(each sync after a full disk still waits for its files) {
