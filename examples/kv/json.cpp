@@ -140,6 +140,31 @@ change read_put(const json& content) {
   return next;
 }
 
+bool needs_escaping(std::string_view text) {
+  return std::ranges::any_of(text, [](unsigned char c) { return c < 0x20 || c >= 0x80 || c == '"' || c == '\\'; });
+}
+
+/// Like `dump`, but copies base64 and other plain strings in one piece. `dump` decodes each byte, which was most of the CPU
+/// time of a large read.
+void append_json(std::string& out, const json& content) {
+  if (const auto* text = content.get_ptr<const std::string*>(); text != nullptr && !needs_escaping(*text)) {
+    out.reserve(out.size() + text->size() + 128); // with space for the fields after a value
+    out.append("\"").append(*text).append("\"");
+  } else if (content.is_structured() && !content.empty()) {
+    out += content.is_object() ? '{' : '[';
+    for (auto each = content.begin(); each != content.end(); ++each, out += ',') {
+      if (content.is_object()) {
+        append_json(out, each.key());
+        out += ':';
+      }
+      append_json(out, *each);
+    }
+    out.back() = content.is_object() ? '}' : ']';
+  } else {
+    out += content.dump(-1, ' ', false, json::error_handler_t::replace);
+  }
+}
+
 } // namespace
 
 bool is_text(std::string_view value) {
@@ -157,6 +182,7 @@ bool is_text(std::string_view value) {
 
 json json_of(const item& found, bool with_value) {
   json out{{"key", found.key}};
+  out.get_ref<json::object_t&>().reserve(4); // a growing object would copy the value
   if (with_value && is_text(found.value))
     out["value"] = found.value;
   else if (with_value)
@@ -186,7 +212,9 @@ json json_of(const lease_info& lease, bool with_keys) {
 }
 
 std::string line_of(const json& content) {
-  return content.dump(-1, ' ', false, json::error_handler_t::replace);
+  std::string line;
+  append_json(line, content);
+  return line;
 }
 
 std::optional<revision> revision_of(std::string_view digits) {
