@@ -104,7 +104,7 @@ private:
 };
 
 /// By default, a flush would wait for compactions to catch up.
-rocksdb::FlushOptions at_once() {
+rocksdb::FlushOptions immediate_flush() {
   rocksdb::FlushOptions options;
   options.allow_write_stall = true;
   return options;
@@ -498,7 +498,7 @@ void database::resume() {
   await_compactions(); // the error is then in effect: RocksDB rejects writes and starts no jobs
   require_working();
   // This only seals the write buffer. If `Resume` did that, it would start an already queued flush ahead of its own.
-  db_->Flush(at_once()).PermitUncheckedError();
+  db_->Flush(immediate_flush()).PermitUncheckedError();
   std::lock_guard guard{resuming_};
   has_resumed_ = true;
   gate_.reset(db_.get()); // beforehand, because `Resume` ends by starting compactions, which may fail again
@@ -509,7 +509,7 @@ void database::resume() {
 }
 
 rocksdb::Status database::flush() {
-  auto outcome = gate_.admit([&] { return db_->Flush(at_once()); });
+  auto outcome = gate_.admit([&] { return db_->Flush(immediate_flush()); });
   if (!outcome.ok() || !has_resumed_)
     return outcome;
   // After its first full disk, RocksDB 7.8 counts as stopped until it closes, although it takes writes. `Flush` then returns without
