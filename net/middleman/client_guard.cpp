@@ -364,6 +364,12 @@ private:
     };
   }
 
+  /// The credential's estimate is not enough: small responses on its other connections lower it, and would release a burst here.
+  [[nodiscard]] bool has_space_for_response() const {
+    auto expected = recent_bytes_ > admission_control::small_response_bytes ? running_reads_ * recent_bytes_ : 0;
+    return expected <= client_account::backlog_bytes_max && !account_->is_congested();
+  }
+
   /// Only the first read waits for a permit, so the connections of a consumer take turns.
   void start_reads() {
     if (!has_connection_) {
@@ -371,7 +377,7 @@ private:
       for (auto& read : std::exchange(reads_, {})) // completes their audit lines
         read.then(nullptr, error_of({status::stopping, "the connection has ended before the request has started"}));
     }
-    for (; !reads_.empty() && (permit_ || !account_->is_congested()); reads_.pop_front()) {
+    for (; !reads_.empty() && (permit_ || has_space_for_response()); reads_.pop_front()) {
       auto& next = reads_.front();
       if (!permit_)
         permit_ =
@@ -390,6 +396,8 @@ private:
     auto size = is_query ? response.get_as<query_result>(0).answer.size() : 0;
     if (response.match_elements<worker_result>())
       size = response.get_as<worker_result>(0).answer.size();
+    if (size > 0) // a timeout says nothing about sizes
+      recent_bytes_ = std::max(size, recent_bytes_ - recent_bytes_ / 16);
     expects_small_ = size <= admission_control::small_response_bytes;
     if (auto added = account_->add_response(size, is_query); !added)
       response = caf::make_message(rejection<query_result>(added.error()));
@@ -474,9 +482,15 @@ private:
       else
         open.promise.deliver(why);
       --running_;
+      if (permit) {
+        --running_reads_;
+        if (!reads_.empty() && !permit_)
+          send(this, reads_due{});
+      }
       quit_if_done();
     };
     ++running_;
+    running_reads_ += permit ? 1 : 0;
     detail::send_request(*this, raft(), std::move(what), std::move(answered));
   }
 
@@ -559,7 +573,9 @@ private:
   bool has_read_timer_ = false;
   bool expects_small_ = true;
   bool lingers_ = false;
-  std::size_t running_ = 0; ///< Requests whose responses pass this actor.
+  std::size_t running_ = 0;       ///< Requests whose responses pass this actor.
+  std::size_t running_reads_ = 0; ///< Those of them that have a permit.
+  std::size_t recent_bytes_ = 0;  ///< Decaying maximum of their response sizes.
   feed_counter feeds_;
   bool is_revoked_ = false;
   std::map<std::uint64_t, caf::response_promise> feed_reads_;
