@@ -24,10 +24,10 @@ constexpr std::size_t inputs = 1'000'000;
 /// claimed length.
 constexpr std::size_t allocation_bytes_max = std::size_t{256} << 10;
 
-std::string encode(const std::vector<raft_message>& messages) {
+std::string encode(const std::vector<raft_message>& messages, std::uint8_t format = format_max()) {
   std::string body;
   for (const auto& x : messages)
-    encode_message(body, x);
+    encode_message(body, x, format);
   return body;
 }
 
@@ -82,8 +82,8 @@ CAF_TEST(a million changed bodies are errors or encode to the same bytes) {
     auto x = decode_messages(bytes{input}, node_1, node_2);
     if (!x.ok())
       ++errors;
-    else if (encode(*x) != input && !(x->empty() && input.size() == 1))
-      ++wrong; // each message has one encoding, so encoding it again must produce the input
+    else if (encode(*x, static_cast<std::uint8_t>(input[0])) != input && !(x->empty() && input.size() == 1))
+      ++wrong; // each message has one encoding in each format, so encoding it again must produce the input
   }
   CAF_CHECK_GREATER(errors, inputs / 10);
   CAF_CHECK_EQUAL(wrong, 0u);

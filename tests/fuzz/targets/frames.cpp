@@ -60,8 +60,8 @@ void try_body(std::string_view input) {
     return;
   std::string again;
   for (const auto& message : *x)
-    encode_message(again, message);
-  demand(again == input || (x->empty() && input.size() == 1), "there is one way to write a body");
+    encode_message(again, message, static_cast<std::uint8_t>(input[0]));
+  demand(again == input || (x->empty() && input.size() == 1), "there is one way to write a body in each format");
 }
 
 void try_frame(std::string_view input) {
