@@ -43,8 +43,7 @@ verdict decode_record(const bytes& record, tag what, partition_id partition, T& 
   if (auto v = verify_checksum(record.view()); v != verdict::good)
     return v;
   byte_reader reader{record.slice(0, record.size() - checksum_bytes)};
-  reader.get_format();
-  if (!reader.ok())
+  if (reader.get_format() != 1 || !reader.ok()) // no later format has changed these records
     return verdict::unknown_version;
   auto found_tag = reader.get_byte();
   auto found_partition = reader.get_number<partition_id_tag>();

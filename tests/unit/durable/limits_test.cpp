@@ -34,7 +34,7 @@ script slow_script(probe_cluster& x, const std::chrono::milliseconds& time) {
   return x.script_of([clock, &time](probe& self, context&) {
     auto later = clock.now();
     later.time += static_cast<std::uint64_t>(time.count()) << hlc_timestamp::counter_bits;
-    must(clock.advance(later));
+    must(detail::follow_peer_clock(clock, later)); // the retries add up to more than `advance` allows
     self.notes.push_back(std::to_string(self.notes.size() + 1));
   });
 }

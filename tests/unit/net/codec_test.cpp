@@ -17,7 +17,7 @@ namespace {
 std::string encode(const std::vector<raft_message>& messages) {
   std::string body;
   for (const auto& x : messages)
-    encode_message(body, x);
+    encode_message(body, x, format_min); // the expected bytes are those of format 1
   return body;
 }
 

@@ -132,6 +132,7 @@ std::vector<node_reply> replies() {
 }
 
 /// Damages messages. Each accepted one must equal its own encoding, because each message has only one encoding.
+/// The first byte is the exception: it may name a newer format than the message needs.
 template <class Decode>
 void spoil(const std::vector<bytes>& inputs, Decode decode) {
   test::mutator mutator{4711};
@@ -140,7 +141,7 @@ void spoil(const std::vector<bytes>& inputs, Decode decode) {
     auto spoilt = bytes{mutator.spoil(std::string{inputs[mutator.random()() % inputs.size()].view()})};
     if (auto x = decode(spoilt)) {
       ++accepted;
-      CAF_REQUIRE(encode(*x) == spoilt);
+      CAF_REQUIRE(encode(*x).view().substr(1) == spoilt.view().substr(1));
     }
   }
   CAF_CHECK(accepted > 1000); // most damages of payloads are valid

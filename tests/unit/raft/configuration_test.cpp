@@ -1,5 +1,6 @@
 #define CAF_SUITE configuration
 #include "actors/raft/configuration.hpp"
+#include "kommander/detail/formats.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -142,7 +143,7 @@ CAF_TEST(a payload that no change produces is not decoded) {
   for (std::size_t size = 0; size < good.size(); ++size)
     CAF_CHECK(!decode_configuration(bytes{good.substr(0, size)}));
   CAF_CHECK(!decode_configuration(bytes{good + '\0'}));
-  good[0] = 2;
+  good[0] = static_cast<char>(format_max() + 1);
   CAF_CHECK(!decode_configuration(bytes{good}));
 }
 

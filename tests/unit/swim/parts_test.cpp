@@ -5,6 +5,7 @@
 #include "actors/swim/member_list.hpp"
 #include "actors/swim/suspicion.hpp"
 #include "actors/swim/swim_message.hpp"
+#include "kommander/detail/formats.hpp"
 
 #include <caf/test/unit_test.hpp>
 
@@ -154,7 +155,7 @@ CAF_TEST(unknown versions and incarnations above the maximum are refused) {
   auto body = std::string{encode(news_of(1)).view()};
   CAF_CHECK(decode_swim_message(bytes{body}));
   auto other = body;
-  other[0] = 2;
+  other[0] = static_cast<char>(format_max() + 1);
   CAF_CHECK(!decode_swim_message(bytes{other}));
   other = body;
   other[1] = 10;

@@ -1,6 +1,7 @@
 /// Access of nodes, clients and nodes that are not members, each with its own secret or certificate.
 #define CAF_SUITE net_identities
 
+#include "kommander/detail/formats.hpp"
 #include "net/security/tls_factory.hpp"
 #include "tests/unit/net/cluster/raft_cluster.hpp"
 #include "tests/unit/net/cluster/security.hpp"
@@ -65,7 +66,14 @@ bool reaches_raft_port(raft_cluster& nodes, const security_config& security) {
 /// Authenticated node that is not a member.
 struct stranger_node {
   raft_cluster& nodes;
-  test_node self{stranger_id, 0, raft_cluster::cluster_id(), [](transport_context& x) { x.security = with_secret(); }};
+  test_node self{stranger_id, 0, raft_cluster::cluster_id(), [](transport_context& x) {
+                   x.security = with_secret();
+                   x.card = [] {
+                     node_card own;
+                     own.format = format_max(); // or the members would reject it for its release
+                     return own;
+                   };
+                 }};
 
   explicit stranger_node(raft_cluster& all) : nodes{all} {
     for (std::uint64_t id = 1; id <= 3; ++id)
