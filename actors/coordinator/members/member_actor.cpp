@@ -334,7 +334,7 @@ private:
         send(peer.link, link_retarget{peer.address, true});
     }
     asked_at_ = now();
-    auto answered = [this, number = ++asked_, checked = change->expected](const control_result& result) {
+    auto answered = [this, contact, number = ++asked_, checked = change->expected](control_result result) {
       if (number != asked_)
         return; // another node was asked since
       asked_at_.reset();
@@ -344,6 +344,10 @@ private:
         log_->warn("the cluster does not accept this node: {}", told_refusal_ = result.reason);
       else if (result.code != status::success && result.code != status::drain_in_progress)
         log_->debug("membership: {}", result.reason);
+      // A removed node knows no leader. That must not hide the reason that a member has given.
+      if (!contact && result.code == status::node_is_not_leader && !told_refusal_.empty()
+          && core_.last_error() == told_refusal_)
+        result.reason = told_refusal_;
       core_.answered(result);
       if (result.code == status::insufficient_voters)
         refuse_leave(result.reason);
