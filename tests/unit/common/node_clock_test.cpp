@@ -57,12 +57,12 @@ CAF_TEST(a wall clock that is ahead on a minority of the voters does not count) 
   clocks.heard(raft_id{1}, today + year, start + 10s);
   CAF_CHECK(!clocks.bounds(three, start + 10s));
   clocks.heard(raft_id{2}, today, start + 10s);
-  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().earliest, today + 2000);
-  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().latest, today + year + 2000);
+  CAF_CHECK(clocks.bounds(three, start + 12s).value().earliest == today + 2000);
+  CAF_CHECK(clocks.bounds(three, start + 12s).value().latest == today + year + 2000);
   clocks.heard(raft_id{3}, today - year, start + 12s);
   clocks.heard(raft_id{9}, today + year, start + 12s); // a learner
-  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().earliest, today + 2000);
-  CAF_CHECK_EQUAL(clocks.bounds(three, start + 12s).value().latest, today + 2000);
+  CAF_CHECK(clocks.bounds(three, start + 12s).value().earliest == today + 2000);
+  CAF_CHECK(clocks.bounds(three, start + 12s).value().latest == today + 2000);
   clocks.heard(raft_id{3}, today + year, start + 1h);
   CAF_CHECK(!clocks.bounds(three, start + 1h)); // the other readings are stale
 }
