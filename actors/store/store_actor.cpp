@@ -341,7 +341,7 @@ private:
     send(alarm_clock_, set_alarm{delay, {{}, chore::scrub}});
   }
 
-  /// A stopped store admits no tasks, so its lanes become idle. The node retries until then.
+  /// A stopped store admits no tasks, so its partition queues become idle. The node retries until then.
   void replace_database() {
     if (is_replacing_ || !shared_->db.health->is_stopped()
         || std::ranges::any_of(lanes_, [](const auto& each) { return each.second.is_active; }))

@@ -30,7 +30,7 @@ using clock = std::chrono::steady_clock;
 using callback = std::function<void()>;
 using namespace std::chrono_literals;
 
-/// The last descriptors of the process, which no visitor gets.
+/// The last descriptors of the process, which no client gets.
 constexpr std::size_t descriptors_spared = 128;
 
 /// Bytes that a connection reads or writes in one turn.
@@ -91,7 +91,7 @@ struct exchange {
   connection* owner = nullptr;        ///< Null: it has ended. Only for the thread of the sockets, like the next field.
   std::vector<callback> on_close;
   std::optional<admission_control::read_permit>
-    permit; ///< Lasts until the handler responds, even if the visitor has left.
+    permit; ///< Lasts until the handler responds, even if the client has left.
 
   void finish_read(const http_response& response) {
     if (permit)
@@ -240,7 +240,7 @@ public:
     admission_control::claim place, responses;
     std::function<bool()> is_valid; ///< False after the revocation of the credential that holds these claims.
   };
-  std::optional<claims> held; ///< Unset for a stranger.
+  std::optional<claims> held; ///< Unset until it is admitted.
   output out;
 
 private:
@@ -723,7 +723,7 @@ void connection::dispatch() {
     if (!port.guarded([&] { admitted.route->handle(std::move(request), reply); }))
       reply->send(failed_handler("has thrown an exception, which the log of the node shows"));
   };
-  // The threads of the other lanes bound their responses.
+  // The other thread pools bound their responses.
   if (visit_->admitted.route->right == access_right::read && visit_->admitted.lane == nullptr)
     open->permit.emplace(port_.parts.resources, visit_->client, expects_small,
                          [letters = port_.letters, weak = weak_from_this()] {
